@@ -35,6 +35,8 @@ void incoming_calls::serve(link_id link, const frame& request, const interface_t
   auto content = decode(type->request, request.payload());
   if (!content)
     return refuse(link, request, wrong_interface, "the fields differ in " + describe(*type));
+  if (is_reminder(*type))
+    content->get_mutable_as<reminder>(0).attempt = std::max(request.attempt(), 1U);
   const auto actor = receiver();
   if (!actor)
     return refuse(link, request, other, "the actor could not be started; see the log there");
@@ -67,7 +69,24 @@ void incoming_calls::serve(link_id link, const frame& request, const interface_t
       depth + 1),
     context_.self->new_request_id(caf::message_priority::normal), std::move(*content), added.state);
   if (!actor->is_starting)
-    actor->handle->enqueue(std::move(added.held), context_.self->context());
+    enqueue(id, added);
+}
+
+void incoming_calls::enqueue(call_id id, call& request) {
+  const auto& actor = *request.actor;
+  actor.handle->enqueue(std::move(request.held), context_.self->context());
+  request.is_in_handler = is_reminder(*request.type) && actor.shard;
+  if (!request.is_in_handler)
+    return;
+  // Directly behind the reminder, so that it does not wait for later requests.
+  context_.after_mailbox(actor.handle, [this, id] {
+    const auto found = calls_.find(id);
+    if (found == calls_.end())
+      return;
+    found->second.is_in_handler = false;
+    if (const auto& response = found->second.response)
+      finish_as_owner(id, *found->second.actor->shard, *response);
+  });
 }
 
 std::ranges::subrange<incoming_calls::call_map::iterator>
@@ -81,7 +100,7 @@ incoming_calls::calls_of(const hosted_actor& actor) {
 void incoming_calls::on_started(hosted_actor& actor) {
   actor.is_starting = false;
   for (auto& [id, waiting] : calls_of(actor))
-    actor.handle->enqueue(std::move(waiting.held), context_.self->context());
+    enqueue(id, waiting);
 }
 
 std::uint32_t incoming_calls::depth_of_call(const caf::strong_actor_ptr& sender) const {
@@ -179,13 +198,16 @@ void incoming_calls::on_response(call_id id, const caf::message& response) {
   const auto found = calls_.find(id);
   if (found == calls_.end())
     return;
-  const auto& request = found->second;
+  auto& request = found->second;
   if (request.state->withdraw()) {
     // The actor has ended. The supervisor of a shard learns why, and decides.
     if (!request.actor->shard)
       send_back(found);
-  } else if (is_reminder(*request.type) && request.actor->shard) {
+  } else if (request.is_in_handler) {
     // The response deletes the reminder, so it waits for the commits that the handler has started.
+    request.response = response;
+  } else if (is_reminder(*request.type) && request.actor->shard) {
+    // The code that delivered the promise may have started a commit too.
     context_.after_mailbox(request.actor->handle, [=, this, shard = request.actor->shard] {
       finish_as_owner(id, *shard, response);
     });
@@ -245,6 +267,9 @@ void incoming_calls::remove(call_map::iterator done) {
 
 caf::error incoming_calls::send_result(const call& done, const caf::message& response) const {
   using enum kv::error_code;
+  if (response.match_elements<caf::error>() && !response.get_as<caf::error>(0)
+      && done.type->response.matches({}))
+    return send_result(done, {}); // A typed promise of void has no other way to succeed.
   if (response.match_elements<caf::error>() && response.get_as<caf::error>(0)) {
     const auto& failure = response.get_as<caf::error>(0);
     if (failure.category() != clients::error_category)

@@ -8,6 +8,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <ranges>
 #include <string>
 #include <utility>
@@ -70,6 +71,10 @@ private:
     time_point begin_by = time_point::max();
     /// Set while the actor is starting.
     caf::mailbox_element_ptr held = nullptr;
+    /// For a reminder: the actor has yet to finish its handler and that handler's commits.
+    bool is_in_handler = false;
+    /// A response that came meanwhile.
+    std::optional<caf::message> response = {};
   };
 
   using call_map = std::map<call_id, call>;
@@ -79,6 +84,7 @@ private:
 
   /// The range stays valid while its calls are removed one by one.
   std::ranges::subrange<call_map::iterator> calls_of(const hosted_actor& actor);
+  void enqueue(call_id id, call& request);
   void on_response(call_id id, const caf::message& response);
   void withdraw_all(const hosted_actor& actor);
   /// Refuses the requests that the actor should have begun by now.

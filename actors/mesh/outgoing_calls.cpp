@@ -45,6 +45,10 @@ void outgoing_calls::add(proxied_message message, caf::response_promise promise,
   added.request.set_entity(to.entity.value_or(""));
   added.request.set_signature(added.type->hash);
   added.request.set_depth(depth);
+  added.request.set_attempt(to.attempt);
+  added.request.set_callback_address(to.callback_address);
+  if (to.attempt > 0)
+    added.deadline = time_point::max();
   send_queue(waiting);
   if (const auto& unsent = loads_[std::nullopt];
       !added.sent_on
@@ -63,7 +67,7 @@ std::optional<std::string> outgoing_calls::try_send(call& unsent) {
   const auto& [to, waiting] = *unsent.to;
   if (waiting.is_paused)
     return "its owner is not running it";
-  if (waiting.sent >= limits.window)
+  if (waiting.sent - waiting.sent_to_former_owners >= limits.window)
     return "the actor has not responded to earlier messages";
   const auto* address = &to.address;
   unsent.request.set_run(to.run);
@@ -73,6 +77,7 @@ std::optional<std::string> outgoing_calls::try_send(call& unsent) {
       return "no process hosts it" + context_.store_problem;
     address = &owner->record.address();
     unsent.request.set_run(owner->record.run());
+    unsent.lease = owner->lease;
   }
   auto link = local_link;
   if (unsent.request.run() != context_.run) {
@@ -84,7 +89,7 @@ std::optional<std::string> outgoing_calls::try_send(call& unsent) {
       return *address + ": " + state.status;
     link = *state.id;
   }
-  if (!unsent.promise.async()) {
+  if (!unsent.promise.async() && to.attempt == 0) {
     const auto left = unsent.deadline - context_.now();
     const auto limit = std::max(left - time_to_respond(), left / 2);
     unsent.request.set_begin_within_ms(
@@ -127,6 +132,7 @@ void outgoing_calls::send_nested(queue& waiting) {
 void outgoing_calls::take_back(call& sent) {
   uncount(sent);
   sent.sent_on.reset();
+  sent.has_former_owner = false;
   count(sent);
 }
 
@@ -159,6 +165,33 @@ void outgoing_calls::on_owners_changed() {
   // The new owner may learn of the change a moment later.
   if (std::exchange(retry_delay_, min_retry_delay) != min_retry_delay)
     retry_timer_.reset();
+  for (auto& [id, each] : calls_) {
+    auto& [to, waiting] = *each.to;
+    if (!each.sent_on || to.actor != 0 || each.has_former_owner)
+      continue;
+    const auto* owner = context_.keys.owner_of(to.name, each.request.entity());
+    each.has_former_owner = owner == nullptr || owner->lease != each.lease;
+    waiting.sent_to_former_owners += each.has_former_owner ? 1 : 0;
+    if (each.has_former_owner && !std::exchange(checks_former_owners_, true))
+      context_.after({}, [this] { check_former_owners({}); });
+  }
+  send_waiting();
+}
+
+// The delay is for the last responses of a process that leaves, which its keys may overtake.
+void outgoing_calls::check_former_owners(const std::set<lease_id>& ended) {
+  std::set<lease_id> awaited;
+  for (auto it = calls_.begin(); it != calls_.end();)
+    if (const auto& [id, each] = *it++; each.has_former_owner && ended.contains(each.lease))
+      fail(id, kv::error_code::lock_lost, "the lease of its owner has ended");
+    else if (each.has_former_owner)
+      awaited.insert(each.lease);
+  checks_former_owners_ = !awaited.empty();
+  if (checks_former_owners_) {
+    for (const auto& [key, entry] : context_.keys.entries())
+      awaited.erase(entry.lease);
+    context_.after(std::chrono::seconds{2}, [this, awaited] { check_former_owners(awaited); });
+  }
   send_waiting();
 }
 
@@ -215,18 +248,22 @@ void outgoing_calls::on_response(link_id link, const frame& response) {
 
 void outgoing_calls::expire() {
   const auto now = context_.now();
-  while (!calls_.empty() && calls_.begin()->second.deadline <= now) {
-    const auto& [id, oldest] = *calls_.begin();
+  auto next = calls_.lower_bound(first_expiring_);
+  while (next != calls_.end()
+         && (next->second.deadline <= now || next->second.deadline == time_point::max())) {
+    const auto& [id, oldest] = *next++;
+    first_expiring_ = id;
+    if (oldest.deadline > now)
+      continue;
     const auto reason = oldest.sent_on ? "no response" : oldest.to->second.reason;
     if (!oldest.sent_on && !oldest.promise.async())
       context_.report(fmt::format("cannot send to {}: {}", label_of(oldest.to->first), reason));
     fail(id, kv::error_code::timeout, "timed out: " + reason);
   }
-  has_expiry_timer_ = !calls_.empty();
+  has_expiry_timer_ = next != calls_.end();
   if (has_expiry_timer_)
-    context_.after(
-      std::chrono::ceil<std::chrono::milliseconds>(calls_.begin()->second.deadline - now),
-      [this] { expire(); });
+    context_.after(std::chrono::ceil<std::chrono::milliseconds>(next->second.deadline - now),
+                   [this] { expire(); });
 }
 
 void outgoing_calls::cancel() {
@@ -249,6 +286,7 @@ void outgoing_calls::uncount(const call& removed) {
   total.bytes -= removed.request.payload().size();
   if (--total.calls == 0 && removed.sent_on)
     loads_.erase(removed.sent_on);
+  removed.to->second.sent_to_former_owners -= removed.has_former_owner ? 1 : 0;
   if (removed.sent_on)
     --removed.to->second.sent;
   else

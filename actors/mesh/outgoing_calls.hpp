@@ -44,6 +44,8 @@ private:
   struct queue {
     std::set<std::uint64_t> unsent;
     std::size_t sent = 0;
+    /// Of those.
+    std::size_t sent_to_former_owners = 0;
     /// Why the unsent ones wait.
     std::string reason;
     /// After `frame::RETRY`, until the next retry.
@@ -60,6 +62,10 @@ private:
     frame request = {};
     /// Set while the request may be running.
     std::optional<link_id> sent_on = {};
+    /// Of the owner that it was sent to.
+    lease_id lease = {};
+    /// That is no longer the owner, so the call does not count towards the window.
+    bool has_former_owner = false;
   };
 
   struct load {
@@ -87,6 +93,8 @@ private:
   void take_back(call& sent);
   void schedule_retry();
   void expire();
+  /// Fails the calls to former owners whose lease had ended at the previous check.
+  void check_former_owners(const std::set<lease_id>& ended);
   /// Add a call to its queue and load, or remove it, according to `sent_on`.
   void count(const call& added);
   void uncount(const call& removed);
@@ -96,8 +104,10 @@ private:
   router_context& context_;
   /// Starts at random, so that a response to an earlier run matches no call.
   std::uint64_t last_id_;
-  /// By id, which is also the order of their deadlines.
+  /// By id, which is also the order of their deadlines if they have one.
   std::map<std::uint64_t, call> calls_;
+  /// No call before this one has a deadline.
+  std::uint64_t first_expiring_ = 0;
   queue_map queues_;
   /// By `call::sent_on`. Each has its own limits, so a lost process does not block the others.
   std::map<std::optional<link_id>, load> loads_;
@@ -108,6 +118,7 @@ private:
   std::optional<std::uint64_t> retry_timer_;
   std::uint64_t last_timer_ = 0;
   bool has_expiry_timer_ = false;
+  bool checks_former_owners_ = false;
 };
 
 } // namespace troupe::meshes

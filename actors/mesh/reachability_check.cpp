@@ -5,6 +5,14 @@
 
 namespace troupe::meshes {
 
+namespace {
+
+/// Follows the name of the probe that asked for it.
+constexpr const char* callback_suffix = " callback";
+constexpr std::string_view callback_failure = "cannot connect back: ";
+
+} // namespace
+
 void reachability_check::start() {
   if (phase_ == phase::unstarted)
     check_own_address();
@@ -20,27 +28,43 @@ std::string reachability_check::probe_name() const {
   return fmt::format("probe {}", context_.run);
 }
 
-void reachability_check::on_request(const frame& request) {
-  if (request.run() == 0 && request.service() == probe_name())
-    has_reached_itself_ = true;
+bool reachability_check::serve(link_id link, const frame& request) {
+  if (request.run() != 0)
+    return false;
+  has_reached_itself_ = has_reached_itself_ || request.service() == probe_name();
+  was_called_back_ = was_called_back_ || request.service() == probe_name() + callback_suffix;
+  if (request.callback_address().empty())
+    return false;
+  call_back(link, request);
+  return true;
+}
+
+// Only the caller knows whether the callback has reached it, or another process at its address.
+void reachability_check::call_back(link_id link, const frame& request) {
+  probe({.name = request.service().substr(0, max_name_bytes) + callback_suffix,
+         .address = request.callback_address().substr(0, max_name_bytes)},
+        [=, this](const std::optional<std::string>& failure) {
+          calls_.refuse(link, request, kv::error_code::unavailable,
+                        std::string{callback_failure}
+                          + failure.value_or("another process listens at the address"));
+        });
 }
 
 // No process has the run 0, so the request crosses the network, and every release refuses it.
-void reachability_check::probe(const std::string& address,
+void reachability_check::probe(destination to,
                                std::function<void(const std::optional<std::string>&)> done) {
+  to.actor = 1;
   const auto absent =
-    make_proxy(context_.inbox, {.name = probe_name(), .address = address, .actor = 1},
-               interface_of<caf::typed_actor<caf::reacts_to<caf::get_atom>>>());
+    make_proxy(context_.inbox, to, interface_of<caf::typed_actor<caf::reacts_to<caf::get_atom>>>());
   context_.request(
     absent, caf::make_message(caf::get_atom_v),
-    [this, done = std::move(done)](const caf::message& response) {
+    [label = fmt::format("{:?}", to.name), done = std::move(done)](const caf::message& response) {
       const auto reason = kv::to_error(
         response.match_elements<caf::error>() ? response.get_as<caf::error>(0) : caf::error{});
       std::string text = reason.what();
-      if (const auto label = fmt::format("{:?}: ", probe_name()); text.starts_with(label))
-        text.erase(0, label.size());
-      if (phase_ != phase::ended)
-        done(reason.code() == kv::error_code::actor_not_found ? std::nullopt : std::optional{text});
+      if (text.starts_with(label))
+        text.erase(0, text.find_first_not_of(": ", label.size()));
+      done(reason.code() == kv::error_code::actor_not_found ? std::nullopt : std::optional{text});
     });
 }
 
@@ -48,13 +72,16 @@ void reachability_check::check_own_address() {
   phase_ = phase::own_address;
   if (has_reached_itself_ || !context_.options.check_own_address)
     return check_others();
-  probe(context_.network->address(), [this](const std::optional<std::string>& failure) {
-    if (has_reached_itself_)
-      return check_others();
-    conclude(
-      fmt::format("cannot reach its own address; check mesh_options::advertise and tls: {}",
-                  failure.value_or("another process listens at " + context_.network->address())));
-  });
+  probe({.name = probe_name(), .address = context_.network->address()},
+        [this](const std::optional<std::string>& failure) {
+          if (phase_ == phase::ended)
+            return;
+          if (has_reached_itself_)
+            return check_others();
+          conclude(fmt::format(
+            "cannot reach its own address; check mesh_options::advertise and tls: {}",
+            failure.value_or("another process listens at " + context_.network->address())));
+        });
 }
 
 std::set<std::string> reachability_check::older_addresses() const {
@@ -79,19 +106,29 @@ void reachability_check::check_others() {
     return conclude({});
   const auto failures = std::make_shared<std::size_t>();
   for (const auto& address : addresses)
-    probe(address, [=, this, count = addresses.size()](const std::optional<std::string>& failure) {
-      if (!failure && context_.options.check_own_address
-          && !context_.network->is_reachable_from(address))
-        conclude(fmt::format("has a loopback address, which {} on another machine cannot reach; "
-                             "set mesh_options::listen",
-                             address));
-      else if (!failure)
-        conclude({});
-      else if (++*failures == count)
-        conclude(
-          "cannot reach any older process; check mesh_options::tls, unless they have crashed: "
-          + *failure);
-    });
+    probe(
+      {.name = probe_name(), .address = address, .callback_address = context_.network->address()},
+      [=, this, count = addresses.size()](std::optional<std::string> failure) {
+        if (phase_ == phase::ended)
+          return;
+        // A process of release 0.5 responds without a callback.
+        const bool has_tried = failure && failure->find(callback_failure) != std::string::npos;
+        if (has_tried && was_called_back_)
+          failure.reset();
+        if (!failure && context_.options.check_own_address
+            && !context_.network->is_reachable_from(address))
+          conclude(fmt::format("has a loopback address, which {} on another machine cannot reach; "
+                               "set mesh_options::listen",
+                               address));
+        else if (!failure)
+          conclude({});
+        else if (++*failures == count)
+          conclude((has_tried ? "cannot be reached by the older processes; check "
+                                "mesh_options::listen and advertise, and any firewall: the process "
+                              : "cannot reach any older process; check mesh_options::tls, unless "
+                                "they have crashed: ")
+                   + *failure);
+      });
 }
 
 void reachability_check::conclude(std::string problem) {

@@ -1,5 +1,6 @@
 #pragma once
 
+#include "actors/mesh/incoming_calls.hpp"
 #include "actors/mesh/registrar.hpp"
 
 #include <chrono>
@@ -14,11 +15,13 @@ namespace troupe::meshes {
 
 /// Finds a wrong address or wrong TLS settings before the process takes a share that its callers
 /// cannot reach. It calls the process's own advertised address, and then the processes that host
-/// anything already, until one responds. It stores the result in the process's key.
+/// anything already, until one responds and calls it back. It stores the result in the process's
+/// key.
 class reachability_check {
 public:
-  reachability_check(router_context& context, registrar& keys, std::function<void()> on_passed)
-      : context_{context}, registrar_{keys}, on_passed_{std::move(on_passed)} {}
+  reachability_check(router_context& context, registrar& keys, incoming_calls& calls,
+                     std::function<void()> on_passed)
+      : context_{context}, registrar_{keys}, calls_{calls}, on_passed_{std::move(on_passed)} {}
 
   /// Does nothing after the first call. @pre the directory is loaded.
   void start();
@@ -28,8 +31,8 @@ public:
 
   void on_offers_changed();
 
-  /// Must see each request to a published actor.
-  void on_request(const frame& request);
+  /// Must see each request to a published actor. Returns true if it will respond.
+  bool serve(link_id link, const frame& request);
 
   /// Empty once the check has passed.
   const std::string& problem() const {
@@ -43,9 +46,10 @@ private:
   static constexpr std::chrono::milliseconds retry_delay{500};
 
   std::string probe_name() const;
-  /// `done` gets the reason if no process of a mesh responds.
-  void probe(const std::string& address,
-             std::function<void(const std::optional<std::string>&)> done);
+  /// `done` gets the reason if no process of a mesh responds, or that cannot call back.
+  void probe(destination to, std::function<void(const std::optional<std::string>&)> done);
+  /// Calls another process for its own check.
+  void call_back(link_id link, const frame& request);
   void check_own_address();
   std::set<std::string> older_addresses() const;
   void check_others();
@@ -54,6 +58,7 @@ private:
 
   router_context& context_;
   registrar& registrar_;
+  incoming_calls& calls_;
   std::function<void()> on_passed_;
   std::string problem_ = "is checking its address";
   /// Each result has its own key, because the registrar replaces no value.
@@ -61,6 +66,7 @@ private:
   std::uint64_t results_ = 0;
   phase phase_ = phase::unstarted;
   bool has_reached_itself_ = false;
+  bool was_called_back_ = false;
 };
 
 } // namespace troupe::meshes

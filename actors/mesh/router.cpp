@@ -103,6 +103,9 @@ private:
   /// learn of the new owners a little later. Their requests would get an unknown outcome.
   static constexpr std::chrono::milliseconds quiet_period{50};
 
+  /// A watch that resumes into a compaction looks like a restore, and restarts all actors.
+  static constexpr std::chrono::seconds progress_interval{1};
+
   caf::response_promise promise() const {
     return context_.self->make_response_promise<caf::response_promise>();
   }
@@ -147,7 +150,8 @@ private:
             .incoming = incoming_.size(),
             .outgoing = outgoing_.size(),
             .waiting = outgoing_.unsent(),
-            .services = services_.status()};
+            .services = services_.status(),
+            .overdue_reminders = services_.overdue_reminders()};
   }
 
   void on_proxied(proxied_message& message) {
@@ -167,12 +171,13 @@ private:
     is_quiet_ = false;
     if (content.actor() == 0)
       return services_.serve(link, content);
-    reachability_.on_request(content);
-    names_.serve(link, content);
+    if (!reachability_.serve(link, content))
+      names_.serve(link, content);
   }
 
   void follow_keys() {
-    context_.self->request(context_.store, caf::infinite, kv::follow{context_.keys.range()})
+    context_.self
+      ->request(context_.store, caf::infinite, kv::follow{context_.keys.range(), progress_interval})
       .then(
         [this](kv::subscription_id id) {
           follow_ = id;
@@ -249,7 +254,7 @@ private:
   incoming_calls incoming_{context_};
   name_table names_{context_, registrar_, incoming_};
   service_table services_{context_, registrar_, incoming_};
-  reachability_check reachability_{context_, registrar_, [this] { services_.open(); }};
+  reachability_check reachability_{context_, registrar_, incoming_, [this] { services_.open(); }};
   std::optional<kv::subscription_id> follow_;
   std::vector<caf::response_promise> leave_requests_;
   bool provides_actors_ = false;

@@ -23,6 +23,9 @@ struct destination {
   std::string address = {};
   std::uint64_t run = 0;
   std::uint64_t actor = 0;
+  /// As in a frame. A reminder has no timeout: a repeat would only queue up behind it.
+  std::uint32_t attempt = 0;
+  std::string callback_address = {};
 
   friend auto operator<=>(const destination&, const destination&) = default;
 };

@@ -59,6 +59,13 @@ std::vector<service_status> service_table::status() const {
   return result;
 }
 
+std::size_t service_table::overdue_reminders() const {
+  std::size_t count = 0;
+  for (const auto& [name, of] : services_)
+    count += of.reminders ? of.reminders->overdue() : 0;
+  return count;
+}
+
 void service_table::for_each_reminder_sender(const std::function<void(reminder_sender&)>& action) {
   for (const auto& [name, of] : services_)
     if (of.reminders)

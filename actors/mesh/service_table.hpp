@@ -31,6 +31,7 @@ public:
   void open();
 
   std::vector<service_status> status() const;
+  std::size_t overdue_reminders() const;
 
   /// Calls `action` for the services that have reminders.
   void for_each_reminder_sender(const std::function<void(reminder_sender&)>& action);

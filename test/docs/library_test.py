@@ -20,6 +20,12 @@ class Programs(unittest.TestCase):
                                                          timeout=2 * PATIENCE_SECONDS) for program in PROGRAMS}
         self.assertEqual(printed, shown)
 
+    def test_the_manual_names_the_protobuf_packages_that_a_program_must_avoid(self):
+        protos = "".join(path.read_text() for path in PAGE.parents[2].glob("messages/proto/*.proto"))
+        packages = set(re.findall(r"(?m)^package (?!troupe\.)(.*);", protos))
+        self.assertIn("authpb", packages)
+        self.assertLessEqual(packages, set(re.findall("`(.*?)`", PAGE.with_name("library.md").read_text())))
+
 
 if __name__ == "__main__":
     PAGE, *PROGRAMS = map(pathlib.Path, sys.argv[1:])

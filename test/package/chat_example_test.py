@@ -111,7 +111,7 @@ class Processes(unittest.TestCase):
 
     def test_rolling_restarts_fail_no_request(self):
         for turn in range(20 if FULL_SWEEPS else 4):
-            if FULL_SWEEPS and turn == 1:  # The store stalls for longer than the default stop_timeout.
+            if FULL_SWEEPS and turn == 1:  # The store stalls while a process leaves.
                 self.server.signal(signal.SIGSTOP)
                 threading.Timer(1.5, self.server.signal, [signal.SIGCONT]).start()
                 time.sleep(0.3)
@@ -120,7 +120,11 @@ class Processes(unittest.TestCase):
             self.wait_for_work(range(PROCESSES))
         self.check_sessions_end()
         self.assertRegex(self.ctl("mesh"), r"^ADDRESS +STATE +HOST +PID +VERSION +NAMES +SHARDS\n"
-                         r"(127.0.0.1:\d+ +ready +\S+ +\d+ +\d\S+ +1 +rooms \d/8, users \d/8\n){4}$")
+                         r"(127.0.0.1:\d+ +ready +\S+ +\d+ +\d\S+ +1 +rooms \d/8, users \d/8\n){4}"
+                         r"(users has \d+ overdue reminders?\n)?$")
+        self.ctl("put", "mesh/reminders/5:users/0000", "not a reminder, so it stays")
+        self.assertRegex(self.ctl("mesh"), r"\nusers has \d+ overdue reminder")
+        self.assertGreater(self.rows()[0]["services"]["users"]["overdue_reminders"], 0)
         self.assertEqual(len(self.rows("rooms", "lobby")), 1)
         self.assertIn("has entities; add an id", self.ctl("mesh", "rooms", check=False))
         self.assertIn("no process has keys under other/", self.ctl("mesh", "--prefix=other/", check=False))

@@ -56,13 +56,19 @@ class Mesh(unittest.TestCase):
 
 class Releases(Mesh):
     def test_an_upgrade_and_a_rollback_lose_no_count(self):
-        build = previous_release.ROOT / "build/previous-release/mesh_peer"
-        source = previous_release.extract("9f5564c5", build / "source")
+        for release in "9f5564c5", "1493b2a5":
+            with self.subTest(release):
+                self.upgrade_and_roll_back(release)
+
+    def upgrade_and_roll_back(self, release):
+        self.counts.clear()
+        build = previous_release.ROOT / f"build/previous-release/mesh_peer-{release}"
+        source = previous_release.extract(release, build / "source")
         subprocess.run(["cmake", "-S", HERE / "mesh_peer", "-B", build, "-G", "Ninja", f"-DTROUPE_SOURCE={source}"],
                        check=True)
         subprocess.run(["cmake", "--build", build], check=True)
         programs = {"old": build / "mesh_peer", "new": MESH_PEER}
-        self.store = self.enterContext(Server(TROUPE, self.directory / "store")).url
+        self.store = self.enterContext(Server(TROUPE, self.directory / release)).url
         name, running = "old", self.start([programs["old"]], "old")
         self.wait_for_owners(running, name)
         for next_name in ("new", "old"):

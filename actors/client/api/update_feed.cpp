@@ -182,6 +182,8 @@ protected:
     is_held_ = was_interrupted_ = false;
   }
 
+  std::chrono::milliseconds progress_interval = 1min;
+
 private:
   static constexpr std::size_t max_pending_bytes = std::size_t{1} << 20;
 
@@ -203,7 +205,7 @@ private:
 
   /// Keeps the position of a quiet watch recent, so that it does not resume into a compaction.
   void schedule_progress_request() {
-    progress_timer_ = on.start_timer(1min, [this] {
+    progress_timer_ = on.start_timer(progress_interval, [this] {
       watch_->request_progress();
       schedule_progress_request();
     });
@@ -223,6 +225,8 @@ public:
   /// Without `request.apply`, it serves a `kv::follow`.
   follow_feed(const call_context& on, cache_follow request, feed_handlers<kv::changes> handlers)
       : watch_feed{on, std::move(handlers)}, request_{std::move(request)} {
+    progress_interval =
+      std::clamp<std::chrono::milliseconds>(request_.progress_interval, 100ms, 24h);
     read_state();
   }
 
@@ -352,7 +356,8 @@ feed_ptr start_feed(const call_context& on, const kv::watch& request,
 
 feed_ptr start_feed(const call_context& on, const kv::follow& request,
                     feed_handlers<kv::changes> handlers) {
-  return start_feed(on, cache_follow{.keys = request.keys}, std::move(handlers));
+  return start_feed(on, cache_follow{request.keys, 0, nullptr, request.progress_interval},
+                    std::move(handlers));
 }
 
 feed_ptr start_feed(const call_context& on, const cache_follow& request,

@@ -40,6 +40,7 @@ struct cache_follow {
   /// Takes each update at once in place of `on_update`, also progress without events. Returns false
   /// if the cache is full.
   std::function<bool(kv::changes&&)> apply;
+  std::chrono::milliseconds progress_interval = kv::follow{}.progress_interval;
 };
 
 using feed_ptr = std::unique_ptr<update_feed>;

@@ -185,6 +185,9 @@ struct follow {
   using update = changes;
 
   key_range keys = {};
+  /// How often it asks for the current revision while the keys are quiet; at least 100 ms. A
+  /// compaction of only older history causes no reset after a lost connection.
+  std::chrono::milliseconds progress_interval = std::chrono::minutes{1};
 };
 
 // -- Cluster

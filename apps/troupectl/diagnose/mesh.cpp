@@ -1,6 +1,9 @@
 #include "actors/client/api/proto_mapping.hpp"
 #include "actors/mesh/directory.hpp"
+#include "actors/mesh/reminder_key.hpp"
+#include "actors/runtime/text/count_text.hpp"
 #include "apps/troupectl/command_line/exit.hpp"
+#include "apps/troupectl/command_line/time_text.hpp"
 #include "apps/troupectl/diagnose/commands.hpp"
 #include "apps/troupectl/text/table.hpp"
 #include "apps/troupectl/transfer/range_pages.hpp"
@@ -71,6 +74,24 @@ auto processes_of(const meshes::directory& keys) {
   return processes;
 }
 
+using reminder_counts = std::map<std::string, std::int64_t>;
+
+/// Counts the stored reminders that are due, for each service that has a handler for them.
+reminder_counts count_overdue(context& it, const meshes::directory& keys,
+                              const std::string& prefix) {
+  const reminder::time now{std::chrono::milliseconds{wall_clock_ms()}};
+  reminder_counts counts;
+  for (const auto& [key, entry] : keys.entries())
+    if (entry.record.reminders() && !counts.contains(key.name)) {
+      pb::RangeRequest request;
+      request.set_key(meshes::reminder_prefix(prefix, key.name));
+      request.set_range_end(meshes::reminder_bound(request.key(), now));
+      request.set_count_only(true);
+      counts[key.name] = it.client().call(request).count();
+    }
+  return counts;
+}
+
 table_row mesh_row_of(context& it, const std::string& address, const mesh_process& process) {
   const auto known = [&](const std::string& text) { return text.empty() ? "-" : it.shown(text); };
   std::vector<std::string> shards;
@@ -87,15 +108,19 @@ table_row mesh_row_of(context& it, const std::string& address, const mesh_proces
           shards.empty() ? "-" : fmt::to_string(fmt::join(shards, ", "))};
 }
 
-std::string mesh_json_of(const std::string& address, const mesh_process& process) {
+std::string mesh_json_of(const std::string& address, const mesh_process& process,
+                         const reminder_counts& overdue) {
   const auto& record = process.record;
   nlohmann::ordered_json json{
     {"address", address},          {"state", process.state()},
     {"problem", record.problem()}, {"host", record.host()},
     {"pid", record.pid()},         {"version", record.version()},
     {"names", process.names},      {"services", nlohmann::ordered_json::object()}};
-  for (const auto& [name, counts] : process.shards)
+  for (const auto& [name, counts] : process.shards) {
     json["services"][name] = {{"owned", counts.first}, {"shards", counts.second}};
+    if (overdue.contains(name))
+      json["services"][name]["overdue_reminders"] = overdue.at(name);
+  }
   return json.dump(-1, ' ', true, nlohmann::json::error_handler_t::replace);
 }
 
@@ -123,10 +148,11 @@ int show_mesh(context& it) {
     std::erase_if(processes,
                   [&](const auto& each) { return each.first.second != owner->record.run(); });
   }
+  const auto overdue = count_overdue(it, keys, prefix);
   std::vector<table_row> rows{{"ADDRESS", "STATE", "HOST", "PID", "VERSION", "NAMES", "SHARDS"}};
   for (const auto& [id, process] : processes)
     if (json)
-      it.out << mesh_json_of(id.first, process) << '\n';
+      it.out << mesh_json_of(id.first, process, overdue) << '\n';
     else
       rows.push_back(mesh_row_of(it, id.first, process));
   if (json)
@@ -135,6 +161,9 @@ int show_mesh(context& it) {
   for (const auto& [id, process] : processes)
     if (!process.record.problem().empty())
       it.out << it.shown(id.first) << ' ' << it.shown(process.record.problem()) << '\n';
+  for (const auto& [name, count] : overdue)
+    if (count > 0 && (it.arguments.empty() || it.arguments[0] == name))
+      it.out << it.shown(name) << " has " << count_text(count, "overdue reminder") << '\n';
   return exit_success;
 }
 

@@ -46,6 +46,19 @@ TEST_F(mesh_deployment, requests_in_the_mailbox_follow_a_move) {
   a.await<kv::done>(left);
 }
 
+TEST_F(mesh_deployment, the_default_stop_timeout_outlasts_a_request_that_a_slow_disk_delays) {
+  options.stop_timeout = mesh_options{}.stop_timeout;
+  auto& a = join("a");
+  a.ask(a.host_singleton(), "where");
+  auto& b = join("b");
+  auto pending = queue_up(b, a, b.host_singleton(), {});
+  auto left = a.mesh.leave(a.self);
+  std::this_thread::sleep_for(1500ms);
+  a.counts.release();
+  EXPECT_EQ(take(b, pending), "1");
+  a.await<kv::done>(left);
+}
+
 /// Responds to "relay" with the response of the entity "inner", once the test has released it.
 probe::behavior_type run_relay(probe::pointer self, const ownership& owner,
                                const std::string& process, probe_counts* counts, bool delegates) {

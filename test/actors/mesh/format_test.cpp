@@ -1,4 +1,4 @@
-// Mesh formats 1 and 2. Processes of different releases share these values, so they must never
+// Mesh formats 1 to 3. Processes of different releases share these values, so they must never
 // change.
 
 #include "actors/mesh/codec.hpp"
@@ -69,6 +69,15 @@ TEST(mesh_format, reminders_and_processes_are_fixed) {
   EXPECT_EQ(
     directory::stored_value(keys.list(mesh_key::section::processes, "reachable").at(0)->record),
     record);
+}
+
+TEST(mesh_format, the_attempt_and_the_callback_are_in_the_frame) {
+  EXPECT_EQ(encode(caf::make_message(reminder{"n", {}, 7})),
+            encode(caf::make_message(reminder{"n", {}})));
+  troupepb::MeshFrame request;
+  request.set_attempt(7);
+  request.set_callback_address("h:1");
+  EXPECT_EQ(request.SerializeAsString(), "\x58\x07\x62\x03h:1");
 }
 
 TEST(mesh_format, a_transaction_names_its_cluster_in_field_50000) {

@@ -27,6 +27,26 @@ TEST_F(mesh_health, a_process_whose_threads_are_all_blocked_loses_its_singleton)
   EXPECT_TRUE(a.becomes_ready());
 }
 
+TEST_F(mesh_health, requests_to_a_hung_owner_fail_and_do_not_block_those_to_its_successor) {
+  options.timeout = 600s;
+  options.ttl = 2s;
+  auto& a = join("a");
+  a.ask(a.host_singleton(), "where");
+  options.ttl = 600s;
+  options.window = 2;
+  auto& b = join("b");
+  const auto proxy = b.host_singleton();
+  ASSERT_TRUE(b.becomes_ready());
+  for (int i = 0; i < 2; ++i)
+    caf::anon_send(a.system.spawn(run_probe, std::nullopt, a.name, &a.counts), "block");
+  ASSERT_TRUE(eventually([&] { return a.counts.blocked == 2; }));
+  auto first = b.begin(proxy, "where");
+  b.self->send(proxy, "where");
+  EXPECT_EQ(b.ask(proxy, "where"), "b");
+  EXPECT_THAT(error_of([&] { b.await(first); }),
+              fails_as(lock_lost, unknown, "lease of its owner"));
+}
+
 struct mesh_load : mesh_fixture, testing::WithParamInterface<std::string> {};
 
 // The parameter is when each entity works.
@@ -95,6 +115,22 @@ TEST_F(mesh_health, the_check_of_the_own_address_can_be_turned_off) {
   options.check_own_address = false;
   auto& a = join("a");
   EXPECT_EQ(a.ask(a.host_singleton(), "where"), "a");
+}
+
+TEST_F(mesh_health, a_process_that_the_older_ones_cannot_call_back_hosts_nothing) {
+  auto& a = join("a");
+  a.host_entities({.shards = 8});
+  ASSERT_TRUE(a.becomes_ready());
+  options.check_own_address = false;
+  for (const auto& address : {std::string{"127.0.78.1:0"}, a.status().address}) {
+    options.advertise = address;
+    auto& b = join("b");
+    b.host_entities({.shards = 8});
+    EXPECT_TRUE(eventually([&] { return keys("processes/unreachable/").size() == 1; }));
+    EXPECT_THAT(b.status().problem, HasSubstr("cannot be reached by the older processes"));
+    EXPECT_EQ(keys("offers/").size(), 1U);
+    processes.pop_back();
+  }
 }
 
 TEST_F(mesh_health, a_process_joins_once_the_keys_of_a_crashed_one_have_ended) {

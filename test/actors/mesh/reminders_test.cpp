@@ -108,6 +108,106 @@ TEST_F(mesh_reminders, of_a_stuck_entity_do_not_block_the_others) {
   EXPECT_TRUE(wakes(1, 3));
 }
 
+using waiter = caf::typed_actor<caf::reacts_to<reminder>>;
+
+struct mesh_backlog : mesh_reminders {
+  /// Stores reminders that are due.
+  void store_due(int entities, int each, const std::string& name = "r") const {
+    const auto writer = store();
+    for (int id = 0; id < entities; ++id) {
+      kv::txn all;
+      for (int number = 0; number < each; ++number)
+        all.then(
+          kv::put{fmt::format("mesh/reminders/4:many/000000000000001/{}/{}{}", id, name, number)});
+      writer.call(all);
+    }
+  }
+
+  /// Hosts entities that take `delay` for a reminder without blocking, and answer by a promise.
+  static void host_slow(mesh_process& process, std::chrono::milliseconds delay) {
+    using sink = caf::typed_actor<caf::reacts_to<int>>;
+    const auto silent = process.system.spawn(
+      [] { return sink::behavior_type{[](int) { return caf::delegated<void>{}; }}; });
+    const auto behavior = [=, counts = &process.counts](waiter::pointer self,
+                                                        const ownership& owner) {
+      return waiter::behavior_type{[=](const reminder& due) {
+        ++counts->handled;
+        auto done = self->make_response_promise<void>();
+        const auto put = kv::put{"woken/" + owner.id() + ":" + due.name};
+        const auto finish = [=](const caf::error&) mutable {
+          owner.commit(self, kv::txn{}.then(put),
+                       [=](const kv::txn_result&) mutable { done.deliver(caf::error{}); });
+        };
+        self->request(silent, delay, 0).await([] {}, finish);
+        return done;
+      }};
+    };
+    process.mesh.host_entities("many", {.shards = 8}, behavior);
+  }
+};
+
+TEST_F(mesh_backlog, at_one_entity_outlasts_the_timeout_and_repeats_nothing) {
+  options.timeout = 300ms;
+  store_due(1, 100);
+  auto& a = join("a");
+  host_slow(a, 50ms);
+  EXPECT_TRUE(wakes(100));
+  EXPECT_EQ(a.counts.handled, 100);
+}
+
+TEST_F(mesh_backlog, of_10000_over_100_slow_entities_drains_with_few_repeats) {
+  options.timeout = 2s;
+  store_due(100, 100);
+  auto& a = join("a");
+  host_slow(a, 100ms);
+  ASSERT_TRUE(eventually([&] { return a.counts.handled > 0; }));
+  auto& b = join("b");
+  host_slow(b, 100ms);
+  for (std::size_t left = 9000; left > 0; left -= 1000)
+    ASSERT_TRUE(eventually(
+      [&] { return a.counts.handled + b.counts.handled > 10'000 - static_cast<int>(left); }));
+  EXPECT_TRUE(wakes(10'000));
+  EXPECT_LT(a.counts.handled + b.counts.handled, 10'500);
+}
+
+TEST_F(mesh_backlog, a_reminder_is_done_while_a_later_one_still_runs) {
+  store_due(1, 1, "first");
+  store_due(1, 1, "stuck");
+  auto& a = join("a");
+  host(a);
+  EXPECT_TRUE(wakes(1, 1));
+  EXPECT_TRUE(eventually([&] { return a.status().overdue_reminders == 1; }));
+}
+
+TEST_F(mesh_backlog, a_failing_reminder_backs_off_and_knows_its_attempt) {
+  store_due(1, 1);
+  auto& a = join("a");
+  a.mesh.host_entities("many", {}, [](waiter::pointer self, const ownership& owner) {
+    return waiter::behavior_type{[=](const reminder& due) {
+      auto done = self->make_response_promise<void>();
+      const auto now = std::to_string(owner.now().time_since_epoch().count());
+      const auto result = due.attempt < 3 ? caf::sec::runtime_error : caf::error{};
+      owner.commit(self, kv::txn{}.then(kv::put{fmt::format("woken/{}", due.attempt), now}),
+                   [=](const kv::txn_result&) mutable { done.deliver(result); });
+      return done;
+    }};
+  });
+  ASSERT_TRUE(wakes(3));
+  const auto time_of = [&](const char* key) { return std::stoll(store().get(key).value().value); };
+  EXPECT_GE(time_of("woken/3") - time_of("woken/2"), 2000);
+  EXPECT_TRUE(eventually([&] { return a.status().overdue_reminders == 0; }));
+}
+
+TEST_F(mesh_backlog, a_failing_reminder_that_is_canceled_is_forgotten) {
+  store().put("mesh/reminders/4:many/000000000000001/x/poison", "");
+  auto& a = join("a");
+  host(a);
+  ASSERT_TRUE(logs("not now"));
+  EXPECT_EQ(a.status().overdue_reminders, 1U);
+  store().call(kv::erase{kv::prefix("mesh/reminders/")});
+  EXPECT_TRUE(eventually([&] { return a.status().overdue_reminders == 0; }));
+}
+
 TEST_F(mesh_reminders, can_be_canceled) {
   auto& a = join("a");
   const auto entity = host(a)["x"];

@@ -130,6 +130,20 @@ TEST_F(restored_store, a_restart_of_the_store_restarts_no_actor) {
   EXPECT_EQ(a.ask(proxy, "token"), token);
 }
 
+TEST_F(restored_store, a_compaction_and_a_later_restart_of_the_store_restart_no_actor) {
+  auto& a = join("a");
+  const auto proxy = a.host_singleton();
+  const auto token = a.ask(proxy, "token");
+  advance();
+  const auto revision = store().call(kv::put{"later"}).revision;
+  std::this_thread::sleep_for(4s); // The history that a compaction keeps.
+  store().call(kv::compact{revision});
+  save();
+  a.publish("later");
+  a.resolve("later");
+  EXPECT_EQ(a.ask(proxy, "token"), token);
+}
+
 TEST_F(restored_store, no_lock_or_claim_holds_in_the_restored_cluster) {
   const auto holder = store();
   holder.call(kv::enqueue{"jobs", "one"});

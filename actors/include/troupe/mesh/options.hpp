@@ -31,14 +31,15 @@ struct mesh_options {
   std::chrono::milliseconds timeout{15'000};
   /// How long the actors of a singleton or shard that moves may take to finish the requests that
   /// they have begun, and to exit. They are then killed.
-  std::chrono::milliseconds stop_timeout{1'000};
+  std::chrono::milliseconds stop_timeout{5'000};
 
   /// Limits for the messages that wait to be sent, and for those that this process serves. Further
   /// ones fail as `overloaded`. One actor, and one connection, gets half.
   std::size_t max_requests = 20'000;
   std::size_t max_buffered_bytes = std::size_t{64} << 20;
   /// The messages from this process that one actor has not responded to. Further ones wait here,
-  /// where they can follow a move. Raise it for an actor that holds many requests open.
+  /// where they can follow a move. Raise it for an actor that holds many requests open. An actor
+  /// gets a tenth as many reminders at a time.
   std::size_t window = 100;
   /// For a serialized request or response. From 64 KiB to `max_buffered_bytes`, and at most 1 GiB.
   std::size_t max_message_bytes = std::size_t{4} << 20;
@@ -46,7 +47,8 @@ struct mesh_options {
   std::size_t max_entities = 2'000'000;
 
   /// Before it hosts anything, the process connects to its own advertised address and to an older
-  /// process. Turn the first check off where only other machines can reach that address.
+  /// process, which connects back. Turn the first check off where only other machines can reach
+  /// that address.
   bool check_own_address = true;
 };
 

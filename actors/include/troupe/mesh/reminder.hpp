@@ -2,6 +2,7 @@
 
 #include <caf/meta/type_name.hpp>
 #include <chrono>
+#include <cstdint>
 #include <string>
 
 namespace troupe {
@@ -13,6 +14,9 @@ struct reminder {
 
   std::string name;
   time due;
+  /// Counts from 1, and again from 1 when another process takes over the sending. It is not
+  /// serialized, so a reminder that you pass on to another process has 1.
+  std::uint32_t attempt = 1;
 
   template <class Inspector>
   friend typename Inspector::result_type inspect(Inspector& f, reminder& x) {

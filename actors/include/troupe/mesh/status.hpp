@@ -31,6 +31,9 @@ struct mesh_status {
   std::size_t waiting = 0;
   /// What it offers to host, sorted by name.
   std::vector<service_status> services = {};
+  /// The reminders that are due and not done, of the names whose reminders this process sends. Of a
+  /// large backlog, it counts those that it has read.
+  std::size_t overdue_reminders = 0;
 };
 
 } // namespace troupe
