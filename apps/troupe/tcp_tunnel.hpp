@@ -3,7 +3,9 @@
 #include <array>
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/write.hpp>
+#include <functional>
 #include <memory>
+#include <string_view>
 #include <tuple>
 #include <utility>
 
@@ -29,6 +31,12 @@ public:
     }
     copy(client_, server_);
     copy(server_, client_);
+  }
+
+  /// Shows `filter` the client's bytes before they are passed on. If it returns false, the
+  /// connection closes instead.
+  void filter_requests(std::function<bool(std::string_view)> filter) {
+    client_.filter = std::move(filter);
   }
 
   /// These last until the connection ends, because TCP leaves no gap in a stream.
@@ -57,6 +65,7 @@ private:
   struct side {
     socket end;
     bool is_muted = false;
+    std::function<bool(std::string_view)> filter = nullptr;
     std::array<char, std::size_t{16} << 10> received = {};
   };
 
@@ -69,6 +78,8 @@ private:
     const auto on_read = [&, on_written](error_code error, std::size_t count) {
       if (from.is_muted && !error)
         copy(from, to);
+      else if (!error && from.filter && !from.filter({from.received.data(), count}))
+        close();
       else if (!error)
         async_write(to.end, boost::asio::buffer(from.received, count), on_written);
       else if (from.is_muted && &from == &server_)

@@ -1,7 +1,6 @@
 #include "apps/troupe-lab/cluster/client_proxy.hpp"
 
-#include "apps/troupe-lab/cluster/fault.hpp"
-
+#include <algorithm>
 #include <boost/asio/post.hpp>
 #include <future>
 
@@ -26,13 +25,14 @@ void client_proxy::start(const std::vector<std::uint16_t>& member_ports,
                          const std::function<void(std::size_t, bool)>& on_connection) {
   for (std::size_t member = 0; member < member_count; ++member)
     listeners_[member].accept([=, this, port = member_ports[member]](auto client) {
-      on_connection(member, connect(std::move(client), port));
+      on_connection(member, connect(std::move(client), member, port));
     });
   thread_ = std::jthread{[this] { io_.run(); }};
 }
 
-bool client_proxy::connect(loopback_listener::tcp::socket client, std::uint16_t port) {
-  const auto now = mode_.load();
+bool client_proxy::connect(loopback_listener::tcp::socket client, std::size_t member,
+                           std::uint16_t port) {
+  const auto now = mode_;
   loopback_listener::tcp::socket server{io_};
   boost::system::error_code error;
   if (now == mode::close
@@ -44,18 +44,44 @@ bool client_proxy::connect(loopback_listener::tcp::socket client, std::uint16_t 
   const auto tunnel = std::make_shared<tcp_tunnel>(std::move(client), std::move(server));
   if (now == mode::drop_responses)
     tunnel->drop_responses();
+  const auto added = std::make_shared<connection>(connection{tunnel.get(), member});
+  tunnel->filter_requests([this, added](std::string_view bytes) { return inspect(*added, bytes); });
   tunnel->start();
-  std::erase_if(tunnels_, [](const auto& each) { return each.expired(); });
-  tunnels_.push_back(tunnel);
+  std::erase_if(connections_, [](const auto& each) { return each.expired(); });
+  connections_.push_back(added);
   return true;
 }
 
-std::size_t client_proxy::for_each_tunnel(const std::function<void(tcp_tunnel&)>& action) {
+bool client_proxy::inspect(connection& from, std::string_view bytes) {
+  constexpr std::size_t max_pattern_bytes = 32;
+  static const auto watch = watch_patterns();
+  ++totals_.at(from.member).packets;
+  if (packets_until_drop_ > 0 && --packets_until_drop_ == 0) {
+    mode_ = mode::drop_responses;
+    for (const auto& each : connections_)
+      if (const auto open = each.lock())
+        open->tunnel->drop_responses();
+  }
+  from.tail += bytes;
+  const auto was_sent = [&](const std::string& pattern) {
+    return from.tail.find(pattern) != std::string::npos;
+  };
+  from.has_watched = from.has_watched || std::ranges::any_of(watch, was_sent);
+  const bool is_cut =
+    (cut_.watchers && from.has_watched) || std::ranges::any_of(cut_.patterns, was_sent);
+  from.tail.erase(0, from.tail.size() - std::min(from.tail.size(), max_pattern_bytes));
+  cut_count_ += is_cut ? 1 : 0;
+  return !is_cut;
+}
+
+std::size_t client_proxy::for_each_connection(const std::function<void(connection&)>& action,
+                                              const std::function<void()>& first) {
   std::packaged_task<std::size_t()> visit{[&] {
+    first();
     std::size_t count = 0;
-    for (const auto& each : tunnels_)
-      if (const auto tunnel = each.lock(); tunnel && !tunnel->drops_requests()) {
-        action(*tunnel);
+    for (const auto& each : connections_)
+      if (const auto open = each.lock(); open && !open->tunnel->drops_requests()) {
+        action(*open);
         ++count;
       }
     return count;
@@ -66,20 +92,59 @@ std::size_t client_proxy::for_each_tunnel(const std::function<void(tcp_tunnel&)>
 }
 
 std::size_t client_proxy::set_mode(mode next) {
-  const auto before = mode_.exchange(next);
-  return for_each_tunnel([&](tcp_tunnel& tunnel) {
-    if (next == mode::drop_responses)
-      tunnel.drop_responses();
-    else if (next == mode::close || before == mode::drop_responses)
-      tunnel.close();
-  });
+  mode before{};
+  return for_each_connection(
+    [&](connection& each) {
+      if (next == mode::drop_responses)
+        each.tunnel->drop_responses();
+      else if (next == mode::close || before == mode::drop_responses)
+        each.tunnel->close();
+    },
+    [&] {
+      before = std::exchange(mode_, next);
+      packets_until_drop_ = 0;
+    });
+}
+
+void client_proxy::drop_responses_from(std::size_t packet) {
+  if (packet == 0)
+    set_mode(mode::drop_responses);
+  else
+    boost::asio::post(io_, [this, packet] { packets_until_drop_ = packet; });
 }
 
 std::size_t client_proxy::silence() {
-  return for_each_tunnel([](tcp_tunnel& tunnel) {
-    tunnel.drop_requests();
-    tunnel.drop_responses();
+  return for_each_connection([](connection& each) {
+    each.tunnel->drop_requests();
+    each.tunnel->drop_responses();
   });
+}
+
+std::size_t client_proxy::set_cut(cut_rule next) {
+  std::size_t closed = 0;
+  for_each_connection(
+    [this](connection& each) {
+      if (cut_.watchers && each.has_watched) {
+        each.tunnel->close();
+        ++cut_count_;
+      }
+    },
+    [&] {
+      cut_ = std::move(next);
+      closed = std::exchange(cut_count_, 0);
+    });
+  return closed;
+}
+
+std::array<client_proxy::traffic, member_count> client_proxy::count_traffic() {
+  std::array<traffic, member_count> counts;
+  for_each_connection(
+    [&](const connection& each) {
+      ++counts.at(each.member).connections;
+      counts.at(each.member).watchers += each.has_watched ? 1 : 0;
+    },
+    [&] { counts = totals_; });
+  return counts;
 }
 
 } // namespace troupe::lab_cluster

@@ -1,9 +1,10 @@
 #pragma once
 
+#include "apps/troupe-lab/cluster/fault.hpp"
 #include "apps/troupe-lab/cluster/loopback_listener.hpp"
+#include "apps/troupe-lab/cluster/request_patterns.hpp"
 #include "apps/troupe/tcp_tunnel.hpp"
 
-#include <atomic>
 #include <deque>
 #include <thread>
 #include <vector>
@@ -14,6 +15,22 @@ namespace troupe::lab_cluster {
 class client_proxy {
 public:
   enum class mode : std::uint8_t { forward, drop_responses, close };
+
+  /// Selects the connections to close, while the others go on.
+  struct cut_rule {
+    /// Those that have carried a watch.
+    bool watchers = false;
+    /// Those that send one of these.
+    request_patterns patterns = {};
+  };
+
+  /// Of one member. Silent connections do not count.
+  struct traffic {
+    std::size_t connections = 0;
+    std::size_t watchers = 0;
+    /// From the clients so far, as the proxy reads them.
+    std::size_t packets = 0;
+  };
 
   /// Listens on consecutive ports, or on free ones if `first_port` is 0. @throws std::system_error
   explicit client_proxy(std::uint16_t first_port);
@@ -29,19 +46,46 @@ public:
   /// connections. Returns the number of open connections before the change.
   std::size_t set_mode(mode next);
 
+  /// Sets `drop_responses` when the clients have sent this many more packets, unless `set_mode`
+  /// comes first.
+  void drop_responses_from(std::size_t packet);
+
   /// The open connections stay open, but never carry a byte again. Returns their number.
   std::size_t silence();
 
-private:
-  bool connect(loopback_listener::tcp::socket client, std::uint16_t port);
+  /// Replaces the rule, and returns how many connections the earlier one has closed.
+  std::size_t set_cut(cut_rule next);
 
-  /// Runs `action` on the proxy's thread for each connection that is open and not silent.
-  std::size_t for_each_tunnel(const std::function<void(tcp_tunnel&)>& action);
+  std::array<traffic, member_count> count_traffic();
+
+private:
+  /// Its tunnel owns it.
+  struct connection {
+    tcp_tunnel* tunnel;
+    std::size_t member;
+    bool has_watched = false;
+    /// The last bytes of the client, in which a pattern may begin.
+    std::string tail = {};
+  };
+
+  bool connect(loopback_listener::tcp::socket client, std::size_t member, std::uint16_t port);
+  /// Returns false if the connection is to be closed.
+  bool inspect(connection& from, std::string_view bytes);
+
+  /// Runs `first` on the proxy's thread, and then `action` for each connection that is open and not
+  /// silent. Returns their number.
+  std::size_t for_each_connection(
+    const std::function<void(connection&)>& action, const std::function<void()>& first = [] {});
 
   boost::asio::io_context io_;
   std::deque<loopback_listener> listeners_;
-  std::vector<std::weak_ptr<tcp_tunnel>> tunnels_;
-  std::atomic<mode> mode_ = mode::forward;
+  /// Only the proxy's thread uses these six.
+  mode mode_ = mode::forward;
+  std::vector<std::weak_ptr<connection>> connections_;
+  cut_rule cut_;
+  std::size_t cut_count_ = 0;
+  std::size_t packets_until_drop_ = 0;
+  std::array<traffic, member_count> totals_;
   std::jthread thread_;
 };
 

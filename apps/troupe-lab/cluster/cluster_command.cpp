@@ -8,6 +8,7 @@
 #include "apps/troupe-lab/cluster/child_process.hpp"
 #include "apps/troupe-lab/cluster/command_options.hpp"
 #include "apps/troupe-lab/cluster/control_server.hpp"
+#include "apps/troupe-lab/cluster/fault_tally.hpp"
 
 #include <csignal>
 #include <fmt/ranges.h>
@@ -21,12 +22,17 @@ constexpr int own_failure_status = 125;
 constexpr std::size_t max_shrink_runs = 30;
 constexpr const char* never_connected = "the program never connected to the cluster; it must use "
                                         "$ETCD_ENDPOINTS, and go test needs -count=1";
+constexpr const char* calm_twice =
+  "warning: /calm was called again without /resume, so the tests after the first had no faults";
+constexpr int confirming_runs = 5;
 
 struct run_result {
   program_end end;
   fault_scheduler::summary faults;
   std::deque<std::string> last_lines;
   sim::timeline timeline;
+  /// How often its script has failed again, if that was tried.
+  std::string reproduction;
 };
 
 void say(const std::string& text) {
@@ -43,7 +49,8 @@ program_end run_program(const command_options& options, const variable_map& vari
   child_process program{options.program, variables,
                         is_captured ? on_line : child_process::line_handler{}};
   const auto deadline = log.now() + options.timeout;
-  while (!faults.has_failed() && (options.timeout.count() == 0 || log.now() < deadline))
+  while (!faults.has_failed()
+         && (options.timeout.count() == 0 || log.now() - faults.outage() < deadline))
     if (auto end = program.poll())
       return std::move(*end);
   program.stop(SIGINT); // It may flush its output, or say where it waits.
@@ -83,7 +90,8 @@ run_result run_once(const command_options& options, const fault_script& script) 
 }
 
 fault_script faults_of(const command_options& options, std::uint64_t seed) {
-  return options.script ? *options.script : draw_faults(seed, options.kinds, options.span);
+  return options.script ? *options.script
+                        : draw_faults(seed, options.kinds, options.span, options.longest);
 }
 
 /// Replaces `failed` with runs that end alike. Tries subsets only: other changes would each cost a
@@ -101,25 +109,33 @@ void shrink(const command_options& options, run_result& failed) try {
   if (failed.faults.scripted.empty())
     return;
   say("shrinking the faults; Ctrl-C ends that, and prints the report");
-  if (!fails({}))
-    sim::fault_shrinker<fault>::shrink(
-      failed.faults.scripted,
-      {.fails = [&](const fault_script& script) { return !script.empty() && fails(script); },
-       .is_valid = [](const fault&) { return false; },
-       .max_attempts = max_shrink_runs});
+  if (fails({}))
+    return;
+  sim::fault_shrinker<fault>::shrink(
+    failed.faults.scripted,
+    {.fails = [&](const fault_script& script) { return !script.empty() && fails(script); },
+     .is_valid = [](const fault&) { return false; },
+     .max_attempts = max_shrink_runs});
+  const auto script = failed.faults.scripted;
+  for (int run = 0, failures = 0; run < confirming_runs;) {
+    failures += run_once(options, script).end.status == failed.end.status ? 1 : 0;
+    failed.reproduction = fmt::format("They failed it again in {} of {} runs", failures, ++run);
+    say("repeating: " + failed.reproduction);
+  }
 } catch (const std::runtime_error& error) {
   say(std::string{"stopped shrinking: "} + error.what());
 }
 
 std::string explain(const command_options& options, const run_result& failed) {
-  const auto& kinds = failed.faults.kinds;
-  if (kinds.empty())
+  if (failed.faults.outcomes.empty())
     return "\nThe program fails without any fault.\n";
-  std::string text = "\nWhat a correct client does:\n";
-  for (const auto kind : std::set(kinds.begin(), kinds.end())) {
-    const auto& type = fault{.kind = kind}.type();
-    text += fmt::format("  {}: {}\n", type.name, type.advice);
-  }
+  std::set<std::string> advice;
+  for (const auto& each : failed.faults.outcomes)
+    if (!each.advice.empty())
+      advice.insert(fmt::format("  {}: {}\n", fault{.kind = each.kind}.type().name, each.advice));
+  auto text = advice.empty()
+                ? "\nNo fault hit anything, so the program may fail without them.\n"
+                : fmt::format("\nWhat a correct client does:\n{}", fmt::join(advice, ""));
   text += "\nRepeat these faults (the program's own timing is not replayed):\n  troupe-lab cluster";
   if (options.timeout.count() > 0)
     text += fmt::format(" --timeout {}", options.timeout.count());
@@ -129,11 +145,15 @@ std::string explain(const command_options& options, const run_result& failed) {
   text += script.empty() ? " --faults none --" : " --script " + cli::shell_word(script) + " --";
   for (const auto& word : options.program)
     text += ' ' + cli::shell_word(word);
-  return text + '\n';
+  return text + '\n' + (failed.reproduction.empty() ? "" : failed.reproduction + ".\n");
 }
 
 int run_one_seed(const command_options& options) {
   const auto run = run_once(options, faults_of(options, options.first_seed));
+  fault_tally tally;
+  tally.add(run.faults.outcomes);
+  if (run.faults.was_calm_twice)
+    say(calm_twice);
   if (run.end.is_interrupt || options.program.empty())
     say(run.end.text);
   else if (run.end.status != 0)
@@ -142,20 +162,26 @@ int run_one_seed(const command_options& options) {
     say(std::string{"warning: "} + never_connected);
   else if (options.script && run.faults.scripted != *options.script)
     say("warning: the program ended before the script's last fault");
-  else if (run.faults.kinds.empty())
-    say("warning: the program ended before any fault");
+  else if (tally.total() == 0)
+    say("warning: no fault hit anything, so this run has shown nothing");
+  if (run.end.status == 0 && tally.total() > 0)
+    say("the program passed\n" + tally.text());
   if (!options.timeline.empty())
     sim::write_timeline(run.timeline, options.timeline);
   return run.end.status;
 }
 
 int search(const command_options& options) {
-  std::size_t faults = 0;
+  fault_tally tally;
+  std::size_t idle_seeds = 0;
+  bool was_calm_twice = false;
   for (auto seed = options.first_seed;; ++seed) {
     auto run = run_once(options, faults_of(options, seed));
-    faults += run.faults.kinds.size();
-    say(fmt::format("seed {}: {} after {}", seed, run.end.text,
-                    count_text(run.faults.kinds.size(), "fault")));
+    const auto hits = tally.add(run.faults.outcomes);
+    idle_seeds += hits == 0 ? 1 : 0;
+    was_calm_twice = was_calm_twice || run.faults.was_calm_twice;
+    say(fmt::format("seed {}: {} after {}, of which {} hit", seed, run.end.text,
+                    count_text(run.faults.outcomes.size(), "fault"), hits));
     if (run.end.status != 0) {
       shrink(options, run);
       fmt::print("FAILED with seed {}: {}\n\nLast output:\n  {}\n{}", seed, run.end.text,
@@ -169,10 +195,15 @@ int search(const command_options& options) {
     if (seed == options.last_seed)
       break;
   }
-  if (faults == 0)
-    throw early_exit{own_failure_status, "no run met a fault, so the search has shown nothing"};
-  fmt::print("PASSED: seeds {}-{}, with {}\n", options.first_seed, options.last_seed,
-             count_text(faults, "fault"));
+  if (tally.total() == 0)
+    throw early_exit{own_failure_status,
+                     "no run met a fault that hit anything, so the search has shown nothing"};
+  fmt::print("PASSED: seeds {}-{}, with {} that hit something\n{}\n", options.first_seed,
+             options.last_seed, count_text(tally.total(), "fault"), tally.text());
+  if (idle_seeds > 0)
+    fmt::print("  {} hit nothing, and showed nothing\n", count_text(idle_seeds, "seed"));
+  if (was_calm_twice)
+    fmt::print("  {}\n", calm_twice);
   return 0;
 }
 

@@ -25,17 +25,22 @@ constexpr cli::flag cluster_flags[] = {
   cli::value_flag("faults", "KIND[,...]",
                   "Kinds of faults to draw: 'all', 'none', or a list of: compacted_watch, "
                   "silent_connection, unknown_outcome, lost_lease, new_leader, stale_member, "
-                  "no_quorum, full_store.",
+                  "no_quorum, full_store, compaction, one_lost_lease. 'all,-KIND' leaves one out.",
                   "all"),
   cli::value_flag("seconds", "N",
                   "Draw faults for N seconds from the first connection, plus the time that leases "
                   "take to expire and members to recover.",
                   "60"),
+  cli::value_flag("longest", "SECONDS",
+                  "Limit for the duration of a random fault. Some last from 20 to 60 s, and one of "
+                  "a lease lasts until that has expired.",
+                  "65"),
   cli::value_flag("script", "TEXT|@FILE",
                   "Inject these faults instead of random ones, as in '500 lost_lease; 2000 "
                   "stale_member ms=3000 member=1'. Times are in ms from the first connection."),
-  cli::value_flag("timeout", "SECONDS", "Stop a program that runs for longer. 0 means no limit.",
-                  "0"),
+  cli::value_flag(
+    "timeout", "SECONDS",
+    "Stop a program that runs for longer, not counting the time of faults. 0 means no limit.", "0"),
   cli::value_flag("port", "N",
                   "First of four ports: three members, then the HTTP calls. 0 picks free ones.",
                   "0"),
@@ -62,7 +67,7 @@ Usage: troupe-lab cluster [flags] [-- PROGRAM [ARGUMENT...]]
 
 The program finds the members' URLs in ETCD_ENDPOINTS and ETCDCTL_ENDPOINTS. POST
 $TROUPE_LAB_URL/faults/KIND causes one fault, and returns when it has ended. POST $TROUPE_LAB_URL/calm
-ends the random faults.
+stops the random faults before a test's final checks, and /resume starts them again for the next test.
 
 Exit status: the program's; 124 after --timeout, 125 on a usage error or if the cluster failed, 126 or 127
 if the program cannot be run, 128 plus the number of an interrupting signal.
@@ -70,11 +75,13 @@ if the program cannot be run, 128 plus the number of an interrupting signal.
 
 std::vector<fault_kind> kinds_of(const std::string& text) {
   std::vector<fault_kind> result;
-  for (const auto& type : fault_types)
-    if (text == "all")
+  if (text.starts_with('-') || text == "all" || text.starts_with("all,"))
+    for (const auto& type : fault_types)
       result.push_back(parse_kind(type.name));
-  if (text != "all" && text != "none")
-    for (const auto name : sim::split_at(text, ","))
+  for (const auto name : sim::split_at(text, ","))
+    if (name.starts_with('-'))
+      std::erase(result, parse_kind(name.substr(1)));
+    else if (text != "none" && !(name == "all" && text.starts_with("all")))
       result.push_back(parse_kind(name));
   return result;
 }
@@ -112,6 +119,7 @@ std::optional<command_options> read_options(std::span<const std::string> argumen
     .is_search = values.given("seeds"),
     .kinds = kinds_of(values.text("faults")),
     .span = std::chrono::seconds{cli::read_integer(values, "seconds", 1, 86'400)},
+    .longest = std::chrono::seconds{cli::read_integer(values, "longest", 1, 86'400)},
     .timeout = std::chrono::seconds{cli::read_integer(values, "timeout", 0, 1'000'000)},
     .port = static_cast<std::uint16_t>(cli::read_integer(values, "port", 0, 65'535 - member_count)),
     .timeline = values.text("timeline")};
@@ -127,8 +135,9 @@ std::optional<command_options> read_options(std::span<const std::string> argumen
     std::tie(result.first_seed, result.last_seed) = cli::read_range(values, "seeds");
   else if (result.is_search)
     result.last_seed += cli::read_integer(values, "seeds", 1, 1'000'000) - 1;
-  if (values.given("script") && (values.given("faults") || values.given("seconds")))
-    throw cli::usage_error{"--script replaces --faults and --seconds"};
+  if (values.given("script")
+      && (values.given("faults") || values.given("seconds") || values.given("longest")))
+    throw cli::usage_error{"--script replaces --faults, --seconds and --longest"};
   if (values.given("script"))
     result.script = script_of(values.text("script"));
   if (values.given("timeline") && !sim::timeline_format_of(result.timeline))

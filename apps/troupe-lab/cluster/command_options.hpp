@@ -15,6 +15,7 @@ struct command_options {
   bool is_search = false;
   std::vector<fault_kind> kinds;
   milliseconds span{};
+  milliseconds longest{};
   /// Replaces the seed's faults.
   std::optional<fault_script> script;
   /// 0: no limit.

@@ -27,8 +27,10 @@ std::pair<unsigned, std::string> respond_to(const http::request<http::string_bod
                        .headers = {{"origin", std::string{received[http::field::origin]}}}};
   set_target(request, std::string{received.target()});
   constexpr std::string_view prefix = "/faults/";
-  if (request.method != "POST" || (request.path != "/calm" && !request.path.starts_with(prefix)))
-    return {404, "the calls are POST /faults/KIND and POST /calm"};
+  if (request.method != "POST"
+      || (request.path != "/calm" && request.path != "/resume"
+          && !request.path.starts_with(prefix)))
+    return {404, "the calls are POST /faults/KIND, POST /calm and POST /resume"};
   // No page may call it: the list has an origin that a browser never sends.
   const http_rules rules{
     .origins = {"none"}, .hosts = {"127.0.0.1", "localhost"}, .gateway_prefixes = {"/"}};
@@ -37,6 +39,10 @@ std::pair<unsigned, std::string> respond_to(const http::request<http::string_bod
   if (request.path == "/calm") {
     faults.calm();
     return {200, "the cluster is calm"};
+  }
+  if (request.path == "/resume") {
+    faults.resume();
+    return {200, "the faults have started again"};
   }
   if (!received.body().empty())
     return {400, "the fields of a fault belong in the query, as in ?ms=500"};

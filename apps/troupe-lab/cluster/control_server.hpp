@@ -4,7 +4,8 @@
 
 namespace troupe::lab_cluster {
 
-/// Serves `POST /faults/KIND?FIELDS` and `POST /calm` on a thread of its own, one call at a time.
+/// Serves POST of `/faults/KIND?FIELDS`, `/calm` and `/resume` on a thread of its own, one call at
+/// a time.
 class control_server {
 public:
   /// @throws std::system_error

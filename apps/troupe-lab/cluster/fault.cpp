@@ -13,27 +13,35 @@ namespace troupe::lab_cluster {
 
 using namespace std::literals;
 
-const std::array<fault_type, 8> fault_types{{
-  {"compacted_watch", 500ms, false,
-   "When a watch ends as compacted, read the keys again and watch from that read's revision."},
-  {"silent_connection", 0ms, false,
+const std::array<fault_type, 10> fault_types{{
+  {"compacted_watch", 2s, false, 0,
+   "Resume a watch after the last revision it saw. When it ends as compacted, replace all keys by "
+   "a new read, and watch from that read's revision."},
+  {"silent_connection", 0ms, false, 0,
    "Give each call a deadline, and detect a dead connection with gRPC keepalives or a watch's "
    "progress notifications."},
-  {"unknown_outcome", 1s, false,
+  {"unknown_outcome", 1s, false, 0,
    "A write that failed may have been applied: repeat it only if it is idempotent or guarded by a "
    "comparison, and reopen the watches of the closed connection."},
-  {"lost_lease", 65s, false,
+  {"lost_lease", 65s, false, 0,
    "When renewals fail for a whole TTL or report a TTL of 0, stop acting as the holder, grant a "
    "new lease and write its keys again."},
-  {"new_leader", 2s, false,
+  {"new_leader", 2s, false, 1,
    "Use all endpoints, retry with backoff, and resume each watch after the last revision it saw."},
-  {"stale_member", 3s, true,
+  {"stale_member", 3s, true, 3,
    "Read linearizably, let watches require a leader, and move to another endpoint after an error."},
-  {"no_quorum", 2s, true,
+  {"no_quorum", 2s, true, 1,
    "Treat an error as no answer, never as a missing key, and keep retrying with backoff."},
-  {"full_store", 2s, false,
+  {"full_store", 2s, false, 0,
    "Check the result of each put and lease grant, and retry later after \"database space "
    "exceeded\"."},
+  {"compaction", 0ms, false, 0,
+   "A revision that you remember may be compacted at any time, also while connected. After that "
+   "error, read the keys again."},
+  {"one_lost_lease", 65s, false, 0,
+   "Another client may take a lock or a leadership before you learn of its loss. Guard each write "
+   "by a comparison with your key, check that key after a wait, and start over when a renewal "
+   "reports a TTL of 0."},
 }};
 
 namespace {
@@ -68,6 +76,12 @@ fault parse_fault(std::string_view name, std::span<const std::string_view> field
   for (const auto field : fields) {
     if (field.starts_with("ms=") && type.lasts > 0ms)
       result.lasts = milliseconds{number_of("ms", field.substr(3), max_milliseconds)};
+    else if (field == "member=busiest" && type.has_member)
+      result.member = busiest_member;
+    else if (field.starts_with("lease=") && result.kind == fault_kind::one_lost_lease)
+      result.lease = number_of("lease", field.substr(6), UINT32_MAX);
+    else if (field.starts_with("packet=") && result.kind == fault_kind::unknown_outcome)
+      result.packet = number_of("packet", field.substr(7), UINT32_MAX);
     else if (field.starts_with("member=") && type.has_member)
       result.member = number_of("member", field.substr(7), member_count - 1);
     else
@@ -89,9 +103,16 @@ fault_script parse_script(std::string_view text) {
 
 std::string describe(const fault& one) {
   const auto& type = one.type();
-  return fmt::format("{}{}{}", type.name,
-                     type.lasts > 0ms ? fmt::format(" ms={}", one.lasts.count()) : "",
-                     type.has_member ? fmt::format(" member={}", one.member) : "");
+  std::string text{type.name};
+  if (type.lasts > 0ms)
+    text += fmt::format(" ms={}", one.lasts.count());
+  if (type.has_member)
+    text += " member=" + (one.member == busiest_member ? "busiest" : std::to_string(one.member));
+  if (one.kind == fault_kind::one_lost_lease)
+    text += fmt::format(" lease={}", one.lease);
+  if (one.packet > 0)
+    text += fmt::format(" packet={}", one.packet);
+  return text;
 }
 
 std::string print_script(const fault_script& faults) {
@@ -102,7 +123,7 @@ std::string print_script(const fault_script& faults) {
 }
 
 fault_script draw_faults(std::uint64_t seed, const std::vector<fault_kind>& kinds,
-                         milliseconds span) {
+                         milliseconds span, milliseconds longest) {
   // The standard's distributions differ between libraries.
   std::mt19937_64 random{seed};
   const auto between = [&](milliseconds least, milliseconds most) {
@@ -114,11 +135,24 @@ fault_script draw_faults(std::uint64_t seed, const std::vector<fault_kind>& kind
     if (unused.empty())
       unused = kinds;
     std::swap(unused[random() % unused.size()], unused.back());
-    auto& next = result.emplace_back(fault{at, unused.back()});
+    fault next{at, unused.back()};
     unused.pop_back();
-    const auto usual = next.type().lasts;
-    next.lasts = next.kind == fault_kind::lost_lease ? usual : between(usual / 2, usual * 3 / 2);
-    next.member = next.type().has_member ? random() % member_count : 0;
+    const auto& type = next.type();
+    if (next.waits_for_leases())
+      next.lasts = type.lasts;
+    else if (random() % 6 < type.long_of_six)
+      next.lasts = between(20s, 60s);
+    else
+      next.lasts = between(type.lasts / 2, type.lasts * 3 / 2);
+    next.lasts = std::min(next.lasts, longest);
+    if (type.has_member)
+      next.member = std::min<std::size_t>(random() % (2 * member_count), busiest_member);
+    next.lease = next.kind == fault_kind::one_lost_lease ? random() % 3 : 0;
+    next.packet = next.kind == fault_kind::unknown_outcome ? random() % 5 : 0;
+    if (random() % 2 == 0 && next.kind != fault_kind::compaction
+        && std::ranges::count(kinds, fault_kind::compaction) > 0)
+      result.push_back({at, fault_kind::compaction});
+    result.push_back(next);
     at += next.planned_length();
   }
   return result;

@@ -26,16 +26,25 @@ public:
   }
 
   /// Causes a fault, ends it after its duration or on `stop`, and waits until all members are
-  /// current again. Returns what the fault hit. @throws std::exception
-  std::string inject(const fault& one, const std::stop_token& stop);
+  /// current again. @throws std::exception
+  fault_outcome inject(const fault& one, const std::stop_token& stop);
 
   /// Restarts and reconnects the members, and waits until all serve. @throws std::exception
   void recover();
 
 private:
-  std::string cause(const fault& one, const std::stop_token& stop);
+  /// Returns when the fault's time is over.
+  fault_outcome cause(const fault& one, const std::stop_token& stop);
+  std::size_t member_of(const fault& one);
+  fault_outcome hide_writes(const fault& one, const std::stop_token& stop);
+  fault_outcome lose_all_leases(const fault& one, const std::stop_token& stop);
+  fault_outcome lose_one_lease(const fault& one, const std::stop_token& stop);
+  std::int64_t revision();
   std::string compact();
-  std::string expire_leases(milliseconds limit, const std::stop_token& stop);
+  bool expires_within(std::int64_t lease, milliseconds limit);
+  /// Returns how many of them have ended.
+  std::size_t await_end(std::set<std::int64_t> leases, milliseconds limit,
+                        const std::stop_token& stop);
   std::set<std::int64_t> list_leases();
   void set_space_alarm(bool is_raised);
   void stop_member(std::size_t member);

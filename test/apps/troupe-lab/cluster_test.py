@@ -123,6 +123,46 @@ class Command(ClusterCase):
     def test_stops_a_program_after_the_timeout(self):
         self.assertIn("still running after 1 s", self.lab(124, "--timeout=1", "--", "sleep", "600"))
 
+    def test_the_timeout_does_not_count_the_time_of_faults(self):
+        program = "until etcdctl put a 1; do :; done; curl -sd '' $TROUPE_LAB_URL/faults/no_quorum?ms=11000"
+        self.assertIn("no fault hit anything",
+                      self.lab(0, "--timeout=10", "--faults=none", "--", "sh", "-c", program))
+
+    def test_faults_resume_for_the_next_test_and_a_missing_resume_is_reported(self):
+        one_test = """revision=$(etcdctl put a 1 -w fields | sed -n 's/"Revision" : //p')
+            curl -sd '' $TROUPE_LAB_URL/resume
+            while etcdctl get a --rev $revision; do sleep 0.1; done
+            curl -sd '' $TROUPE_LAB_URL/calm
+            """
+        arguments = ["--script=1000 compaction", "--", "sh", "-c"]
+        self.assertNotIn("without /resume", self.lab(0, *arguments, one_test * 2))
+        self.assertIn("without /resume", self.lab(0, *arguments, one_test + "curl -sd '' $TROUPE_LAB_URL/calm"))
+
+    def test_a_grpc_watcher_is_cut_off_while_another_client_writes(self):
+        program = """etcdctl watch a >seen 2>&1 &
+            until test -s seen; do etcdctl put a 1; done
+            curl -sd '' $TROUPE_LAB_URL/faults/compaction
+            (while :; do etcdctl put a 2 || touch failed; done) &
+            curl -sd '' $TROUPE_LAB_URL/faults/compacted_watch
+            until grep -q compacted seen; do sleep 0.1; done; test ! -e failed"""
+        self.assertRegex(self.lab(0, "--seeds=1", "--faults=none", "--", "sh", "-c", program),
+                         r"\n  hit: compacted_watch 1, compaction 1\n  never hit, so not tested: silent_connection, ")
+
+    def test_a_grpc_lock_changes_hands_while_its_waiter_keeps_its_lease(self):
+        program = """etcdctl lock --ttl=5 mutex >first & until test -s first; do sleep 0.1; done
+            etcdctl lock --ttl=10 mutex >second &
+            until test $(etcdctl get mutex --prefix --keys-only | grep -c mutex) = 2; do sleep 0.1; done
+            curl -sd '' $TROUPE_LAB_URL/faults/one_lost_lease
+            until test -s second; do sleep 0.1; done
+            test "$(etcdctl get mutex --prefix --keys-only)" = "$(cat second)" """
+        self.assertIn("hit: one_lost_lease 1", self.lab(0, "--faults=none", "--", "sh", "-c", program))
+
+    def test_advises_by_what_a_fault_has_hit(self):
+        program = """etcdctl watch a >seen & until test -s seen; do etcdctl put a 1; done
+            curl -sd '' $TROUPE_LAB_URL/faults/lost_lease; exit 1"""
+        self.assertRegex(self.lab(1, "--faults=none", "--", "sh", "-c", program),
+                         "does:\n  lost_lease: After a closed connection")
+
     def test_draws_the_output_of_a_single_run(self):
         self.assertIn("42\n", self.lab(0, "--timeline=run.html", "--", "expr", "6", "*", "7"))
         self.assertIn('"42"', (self.home / "run.html").read_text())
@@ -155,6 +195,8 @@ class Command(ClusterCase):
             (125, ["--script=0 silent_connection ms=5"], 'has no field "ms=5"'),
             (125, ["--script=@."], 'cannot read ".": Is a directory'),
             (125, ["--faults=cut"], 'unknown fault "cut"'),
+            (125, ["--faults=all,-cut"], 'unknown fault "cut"'),
+            (125, ["--seeds=1", "--script=0 one_lost_lease", "--", "sh", "-c", "etcdctl get a; sleep 1"], "hit any"),
             (125, ["--seeds=3"], "name the program"),
             (125, ["go", "test"], "put ' -- ' before the program"),
             (125, ["--timeline=missing/a.html"], "cannot write in"),
@@ -221,8 +263,8 @@ class Faults(ClusterCase):
         script = "3000 silent_connection; 3000 compacted_watch ms=0; 3600000 no_quorum"
         output = self.lab(1, "--seeds=5", "--script", script, "--", "sh", "-c", program)
         self.assertRegex(output, r"(?s)FAILED with seed 1: exit status 1.*required revision has been compacted.*"
-                         r"does:\n  compacted_watch: [^\n]*\n\nRepeat .* timing is not replayed")
-        command = shlex.split(re.search(r"(?s)\n  (troupe-lab cluster .*)\n\nTimeline", output)[1])
+                         r"does:\n  compacted_watch: [^\n]*\n\nRepeat .* timing is not replayed.* in \d of 5 runs")
+        command = shlex.split(re.search(r"(?s)\n  (troupe-lab cluster .*)\nThey failed", output)[1])
         self.assertEqual(command[2:], ["--script", "3000 compacted_watch ms=0", "--", "sh", "-c", program])
         page = (self.home / "troupe-lab-1.html").read_text()
         self.assertIn("compacted_watch ms=0", page)
