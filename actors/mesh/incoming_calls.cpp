@@ -43,6 +43,15 @@ void incoming_calls::serve(link_id link, const frame& request, const interface_t
   if (std::size_t{2} * actor->requests >= limits.max_requests
       || 2 * actor->request_bytes >= limits.max_buffered_bytes)
     return refuse(link, request, overloaded, "the actor has too many requests in progress");
+  std::string key;
+  if (is_reminder(*type) && request.attempt() > 0 && actor->shard) {
+    const auto& due = content->get_as<reminder>(0);
+    key = reminder_key(actor->shard->reminders, due.due, actor->id, due.name);
+    if (done_keys_.contains(key) || std::ranges::any_of(calls_of(*actor), [&](const auto& each) {
+          return each.second.key == key;
+        }))
+      return ask_to_retry(link, request);
+  }
 
   const call_id id{actor->handle->id(), ++last_call_};
   const auto depth = std::min(request.depth(), max_depth);
@@ -68,8 +77,41 @@ void incoming_calls::serve(link_id link, const frame& request, const interface_t
       context_.inbox, [this, id](const caf::message& response) { on_response(id, response); },
       depth + 1),
     context_.self->new_request_id(caf::message_priority::normal), std::move(*content), added.state);
-  if (!actor->is_starting)
+  added.key = std::move(key);
+  if (!added.key.empty())
+    read_key(id, added);
+  else if (!actor->is_starting)
     enqueue(id, added);
+}
+
+void incoming_calls::read_key(call_id id, call& request) {
+  request.is_reading_key = true;
+  const auto end = [=, this, actor = request.actor](const std::optional<caf::message>& response) {
+    const auto found = calls_.find(id);
+    if (found == calls_.end())
+      return;
+    found->second.is_reading_key = false;
+    if (response)
+      finish(id, *response);
+    release(*actor);
+  };
+  context_.self->request(context_.store, caf::infinite, kv::get{request.key})
+    .then(
+      [end](const kv::get_result& stored) {
+        end(stored.found ? std::nullopt : std::optional{caf::message{}});
+      },
+      [end](const caf::error& failure) { end(caf::make_message(failure)); });
+}
+
+void incoming_calls::release(const hosted_actor& actor) {
+  if (actor.is_starting)
+    return;
+  bool is_behind_read = false;
+  for (auto& [id, each] : calls_of(actor)) {
+    is_behind_read = is_behind_read || each.is_reading_key;
+    if (each.held && (each.key.empty() || !is_behind_read))
+      enqueue(id, each);
+  }
 }
 
 void incoming_calls::enqueue(call_id id, call& request) {
@@ -99,8 +141,7 @@ incoming_calls::calls_of(const hosted_actor& actor) {
 
 void incoming_calls::on_started(hosted_actor& actor) {
   actor.is_starting = false;
-  for (auto& [id, waiting] : calls_of(actor))
-    enqueue(id, waiting);
+  release(actor);
 }
 
 std::uint32_t incoming_calls::depth_of_call(const caf::strong_actor_ptr& sender) const {
@@ -241,6 +282,8 @@ void incoming_calls::finish(call_id id, const caf::message& response) {
   const auto& done = found->second;
   if (const auto failure = send_result(done, response))
     send_error(done.link, done.frame_id, failure);
+  else if (!done.key.empty() && done_keys_.insert(done.key).second)
+    context_.after(std::chrono::seconds{2}, [this, key = done.key] { done_keys_.erase(key); });
   done.actor->has_served = true;
   // Under lasting overload, the actor would otherwise serve only requests that have timed out.
   if (done.begin_by < context_.now())

@@ -10,6 +10,7 @@
 #include <memory>
 #include <optional>
 #include <ranges>
+#include <set>
 #include <string>
 #include <utility>
 
@@ -69,8 +70,11 @@ private:
     std::uint32_t depth;
     std::shared_ptr<delivery> state;
     time_point begin_by = time_point::max();
-    /// Set while the actor is starting.
+    /// Set while the actor is starting, or a reminder's key is being read.
     caf::mailbox_element_ptr held = nullptr;
+    /// For a reminder from a `reminder_sender`.
+    std::string key = {};
+    bool is_reading_key = false;
     /// For a reminder: the actor has yet to finish its handler and that handler's commits.
     bool is_in_handler = false;
     /// A response that came meanwhile.
@@ -84,6 +88,10 @@ private:
 
   /// The range stays valid while its calls are removed one by one.
   std::ranges::subrange<call_map::iterator> calls_of(const hosted_actor& actor);
+  /// Drops a reminder that is no longer stored. A former sender may have finished it.
+  void read_key(call_id id, call& request);
+  /// Enqueues the held requests that may begin. Reminders keep their order.
+  void release(const hosted_actor& actor);
   void enqueue(call_id id, call& request);
   void on_response(call_id id, const caf::message& response);
   void withdraw_all(const hosted_actor& actor);
@@ -101,6 +109,8 @@ private:
 
   router_context& context_;
   call_map calls_;
+  /// The keys of the reminders that were done a moment ago, and that their sender is deleting.
+  std::set<std::string> done_keys_;
   std::uint64_t last_call_ = 0;
   std::size_t payload_bytes_ = 0;
 };

@@ -55,7 +55,7 @@ kv::put ownership::remind(const std::string& name, reminder::time due) const {
                   "a reminder needs caf::reacts_to<troupe::reminder> in the actor's interface");
   meshes::require(name.size() <= meshes::max_name_bytes && name.find('/') == std::string::npos,
                   "a reminder's name must have at most 1024 bytes, and no slash");
-  return {meshes::reminder_bound(prefix, due) + '/' + id() + '/' + name};
+  return {meshes::reminder_key(prefix, due, id(), name)};
 }
 
 kv::put ownership::remind(const std::string& name, std::chrono::milliseconds delay) const {

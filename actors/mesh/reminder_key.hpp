@@ -35,6 +35,11 @@ inline std::string reminder_bound(std::string_view prefix, reminder::time due) {
     std::clamp<std::int64_t>(due.time_since_epoch().count(), 0, 999'999'999'999'999), due_digits);
 }
 
+inline std::string reminder_key(std::string_view prefix, reminder::time due,
+                                std::string_view entity, std::string_view name) {
+  return fmt::format("{}/{}/{}", reminder_bound(prefix, due), entity, name);
+}
+
 /// Returns the time of a key or bound, given without its prefix.
 inline std::optional<reminder::time> due_of(std::string_view key) {
   std::int64_t count = 0;

@@ -170,6 +170,20 @@ TEST_F(mesh_backlog, of_10000_over_100_slow_entities_drains_with_few_repeats) {
   EXPECT_LT(a.counts.handled + b.counts.handled, 10'500);
 }
 
+TEST_F(mesh_backlog, a_new_sender_repeats_few_of_those_that_the_former_one_has_sent) {
+  auto& a = join("a");
+  host_slow(a, 100ms);
+  ASSERT_TRUE(a.becomes_ready());
+  auto& b = join("b");
+  host_slow(b, 100ms);
+  ASSERT_TRUE(eventually([&] { return b.status().services.at(0).shards == 4; }));
+  store_due(30, 10);
+  ASSERT_TRUE(eventually([&] { return b.counts.handled > 0; }));
+  a.leave();
+  EXPECT_TRUE(wakes(300));
+  EXPECT_LT(a.counts.handled + b.counts.handled, 315);
+}
+
 TEST_F(mesh_backlog, a_reminder_is_done_while_a_later_one_still_runs) {
   store_due(1, 1, "first");
   store_due(1, 1, "stuck");
