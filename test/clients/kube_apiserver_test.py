@@ -267,7 +267,7 @@ class FullFolder(ApiServerCase):
             self.assertEqual(self.server.request("DELETE", f"{path}?gracePeriodSeconds=0")[0], 200)
             self.assertEqual(Runaway.update(self, path, lambda it: it["metadata"].pop("finalizers")), 200)
         self.assertEqual(self.get(pods)["items"], [])
-        self.assertRegex(self.ctl("quota", "list"), r"/registry/pods/ +0 .* most updates")
+        wait_until(lambda: re.search(r"/registry/pods/ +0 .* most updates", self.ctl("quota", "list")), "the figures")
 
 
 class Migration(ApiServerCase):

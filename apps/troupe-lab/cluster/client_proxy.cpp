@@ -37,6 +37,7 @@ bool client_proxy::connect(loopback_listener::tcp::socket client, std::size_t me
   boost::system::error_code error;
   if (now == mode::close
       || server.connect({boost::asio::ip::address_v4::loopback(), port}, error)) {
+    ++totals_.at(member).packets;
     if (error == boost::asio::error::no_descriptors)
       log::error("cannot forward a connection; raise RLIMIT_NOFILE", {{"error", error.message()}});
     return false;

@@ -28,7 +28,7 @@ public:
   struct traffic {
     std::size_t connections = 0;
     std::size_t watchers = 0;
-    /// From the clients so far, as the proxy reads them.
+    /// From the clients so far, as the proxy reads them. A refused connection counts as one.
     std::size_t packets = 0;
   };
 

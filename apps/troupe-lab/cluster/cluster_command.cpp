@@ -130,8 +130,9 @@ std::string explain(const command_options& options, const run_result& failed) {
   if (failed.faults.outcomes.empty())
     return "\nThe program fails without any fault.\n";
   std::set<std::string> advice;
+  const bool has_hit = std::ranges::any_of(failed.faults.outcomes, &fault_outcome::is_hit);
   for (const auto& each : failed.faults.outcomes)
-    if (!each.advice.empty())
+    if (!each.advice.empty() && (each.is_hit || !has_hit))
       advice.insert(fmt::format("  {}: {}\n", fault{.kind = each.kind}.type().name, each.advice));
   auto text = advice.empty()
                 ? "\nNo fault hit anything, so the program may fail without them.\n"

@@ -25,11 +25,12 @@ const std::array<fault_type, 10> fault_types{{
    "comparison, and reopen the watches of the closed connection."},
   {"lost_lease", 65s, false, 0,
    "When renewals fail for a whole TTL or report a TTL of 0, stop acting as the holder, grant a "
-   "new lease and write its keys again."},
+   "new lease and write its keys again. Guard a holder's writes by a comparison with its key."},
   {"new_leader", 2s, false, 1,
    "Use all endpoints, retry with backoff, and resume each watch after the last revision it saw."},
   {"stale_member", 3s, true, 3,
-   "Read linearizably, let watches require a leader, and move to another endpoint after an error."},
+   "Read linearizably, let watches require a leader, and move to another endpoint after an error. "
+   "Resume each watch after the last revision it saw."},
   {"no_quorum", 2s, true, 1,
    "Treat an error as no answer, never as a missing key, and keep retrying with backoff."},
   {"full_store", 2s, false, 0,

@@ -90,8 +90,7 @@ fault_outcome faulty_cluster::cause(const fault& one, const std::stop_token& sto
         packets += after.at(each).packets - before.at(each).packets;
         watchers += before.at(each).watchers;
       }
-    const bool needs_call =
-      one.kind == fault_kind::full_store || one.kind == fault_kind::unknown_outcome;
+    const bool needs_call = one.kind == fault_kind::full_store || one.packet > 0;
     return fault_outcome{
       .text = std::move(text),
       .is_hit = packets >= std::max<std::size_t>(one.packet, 1) || (watchers > 0 && !needs_call),
@@ -128,9 +127,14 @@ fault_outcome faulty_cluster::cause(const fault& one, const std::stop_token& sto
     stop_member((one.member + 1) % member_count);
     stop_member((one.member + 2) % member_count);
     return wait(fmt::format("stopped all members but member {}", one.member));
-  case fault_kind::full_store:
+  case fault_kind::full_store: {
     set_space_alarm(true);
-    return wait("raised the NOSPACE alarm");
+    auto outcome = wait("raised the NOSPACE alarm");
+    // The proxy cannot tell a put from a read, so it counts only for a program that has written.
+    outcome.advice = outcome.is_hit ? one.type().advice : "";
+    outcome.is_hit = outcome.is_hit && revision() > 1 + scratch_writes_;
+    return outcome;
+  }
   }
   throw std::logic_error{"unknown kind of fault"};
 }
@@ -143,7 +147,7 @@ fault_outcome faulty_cluster::hide_writes(const fault& one, const std::stop_toke
   const auto compacted = compact();
   const auto closed = proxy_.set_cut({});
   return {.text =
-            fmt::format("closed {} with a watch, hid {} from them, and {}",
+            fmt::format("closed {} with a watch during {}, and {}",
                         count_text(closed, "connection"), count_text(hidden, "write"), compacted),
           .is_hit = closed > 0,
           .advice = fault{.kind = fault_kind::compaction}.type().advice};
@@ -160,6 +164,7 @@ std::string faulty_cluster::compact() {
   const auto store = members_->connect({.timeout = call_timeout});
   store.put(scratch_key, "");
   const auto revision = store.call(kv::erase{scratch_key}).revision;
+  scratch_writes_ += 2;
   store.call(kv::compact{revision});
   return fmt::format("compacted to revision {}", revision);
 }

@@ -53,6 +53,7 @@ private:
   Response call(rpc_method method, const google::protobuf::Message& request);
 
   run_log& log_;
+  std::int64_t scratch_writes_ = 0;
   client_proxy proxy_;
   const std::unique_ptr<cluster> members_;
   const std::shared_ptr<clients::event_loop> loop_ = clients::make_thread_loop();
