@@ -47,9 +47,11 @@ void incoming_calls::serve(link_id link, const frame& request, const interface_t
   if (is_reminder(*type) && request.attempt() > 0 && actor->shard) {
     const auto& due = content->get_as<reminder>(0);
     key = reminder_key(actor->shard->reminders, due.due, actor->id, due.name);
-    if (done_keys_.contains(key) || std::ranges::any_of(calls_of(*actor), [&](const auto& each) {
-          return each.second.key == key;
-        }))
+    const auto all = calls_of(*actor);
+    const auto same = std::ranges::find(all, key, [](const auto& each) { return each.second.key; });
+    if (same != all.end() && same->second.frame_id == request.id() && same->second.link == link)
+      return; // Its sender only checks that it is not lost.
+    if (same != all.end() || done_keys_.contains(key))
       return ask_to_retry(link, request);
   }
 

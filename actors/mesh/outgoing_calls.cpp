@@ -47,8 +47,10 @@ void outgoing_calls::add(proxied_message message, caf::response_promise promise,
   added.request.set_depth(depth);
   added.request.set_attempt(to.attempt);
   added.request.set_callback_address(to.callback_address);
-  if (to.attempt > 0)
+  if (to.attempt > 0) {
     added.deadline = time_point::max();
+    repeat_frame_later(id);
+  }
   send_queue(waiting);
   if (const auto& unsent = loads_[std::nullopt];
       !added.sent_on
@@ -56,6 +58,17 @@ void outgoing_calls::add(proxied_message message, caf::response_promise promise,
     fail(id, overloaded, "too many messages are waiting: " + waiting.reason);
   if (!has_expiry_timer_)
     expire();
+}
+
+void outgoing_calls::repeat_frame_later(std::uint64_t id) {
+  context_.after(context_.options.timeout, [this, id] {
+    const auto found = calls_.find(id);
+    if (found == calls_.end())
+      return;
+    if (const auto& open = found->second; open.sent_on)
+      context_.send(*open.sent_on, open.request, &open.type->request);
+    repeat_frame_later(id);
+  });
 }
 
 std::chrono::nanoseconds outgoing_calls::time_to_respond() const {

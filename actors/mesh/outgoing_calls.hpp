@@ -82,6 +82,9 @@ private:
     bool is_closing = false;
   };
 
+  /// For a reminder, whose response a full connection may drop. Its owner ignores the frame while
+  /// it serves the reminder.
+  void repeat_frame_later(std::uint64_t id);
   /// Under overload, a call with less time left is refused instead of begun.
   std::chrono::nanoseconds time_to_respond() const;
   /// Returns the reason if the call must wait.

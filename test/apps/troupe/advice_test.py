@@ -159,10 +159,13 @@ class Members(Case):
         self.assert_joins_empty(member)
 
     def test_a_removed_member_is_added_again(self):
-        member, other = self.cluster(2)  # A follower may stop before it applies its removal.
+        member, other = self.cluster(2)
         eventually(other, "member", "remove", member.name)
         member.wait_end()
-        self.advice(member, "permanently removed.*member add")
+        member.start()
+        # A member that has not stored its removal learns of it again, and stops with status 0.
+        expected = "permanently removed.*member add" if member.wait_end() else "must be removed"
+        self.assertRegex(member.log_tail(30), expected)
         eventually(other, "member", "add", member.name, f"--peer-urls={member.peer_url}")
         self.assert_joins_empty(member)
 

@@ -129,7 +129,12 @@ inline const std::map<std::string, std::function<void(meshes::router_config&)>> 
          condition.cluster = {};
      });
    }},
-  {"any-owner-acknowledges", [](auto& config) { config.store = skip_owner_checks(config.store); }},
+  {"any-owner-acknowledges",
+   [](auto& config) {
+     config.store = skip_owner_checks(config.store);
+     // As from release 0.5, so that the owner does not first read the reminder's key.
+     edit_frames(config, [](auto& sent) { sent.clear_attempt(); });
+   }},
   {"ignore-lost-lease",
    [](auto& config) {
      config.store = edit_responses<kv::grant>(
