@@ -45,8 +45,26 @@ std::pair<unique_socket, unique_socket> make_pipe() {
   return {unique_socket{ends[0]}, unique_socket{ends[1]}};
 }
 
-/// Runs after `fork`. Writes `errno` to `errors` if it fails.
-[[noreturn]] void execute(char* const* arguments, const variable_map& variables,
+std::vector<std::string> environment_with(const variable_map& variables) {
+  std::vector<std::string> all;
+  for (char* const* each = environ; *each != nullptr; ++each)
+    if (!variables.contains(std::string{*each, std::strcspn(*each, "=")}))
+      all.emplace_back(*each);
+  for (const auto& [name, value] : variables)
+    all.push_back(fmt::format("{}={}", name, value));
+  return all;
+}
+
+/// The result ends with a null pointer.
+std::vector<char*> pointers_to(std::vector<std::string>& words) {
+  std::vector<char*> pointers(words.size() + 1);
+  std::ranges::transform(words, pointers.begin(), [](auto& word) { return word.data(); });
+  return pointers;
+}
+
+/// Runs after `fork`, so it must not allocate: another thread may have held the allocator's lock.
+/// Writes `errno` to `errors` if it fails.
+[[noreturn]] void execute(char* const* arguments, char* const* environment,
                           const unique_socket& output, int errors) {
   ::prctl(PR_SET_PDEATHSIG, SIGKILL);
   sigset_t none;
@@ -59,9 +77,7 @@ std::pair<unique_socket, unique_socket> make_pipe() {
     ::dup2(output.get(), STDOUT_FILENO);
     ::dup2(output.get(), STDERR_FILENO);
   }
-  for (const auto& [name, value] : variables)
-    ::setenv(name.c_str(), value.c_str(), 1);
-  ::execvp(arguments[0], arguments);
+  ::execvpe(arguments[0], arguments, environment);
   const int error = errno;
   std::ignore = ::write(errors, &error, sizeof error);
   ::_exit(1);
@@ -102,15 +118,16 @@ child_process::child_process(std::vector<std::string> command, const variable_ma
     : on_line_{std::move(on_line)} {
   if (command.empty())
     return;
-  std::vector<char*> arguments(command.size() + 1);
-  std::ranges::transform(command, arguments.begin(), [](auto& word) { return word.data(); });
+  auto settings = environment_with(variables);
+  const auto environment = pointers_to(settings);
+  const auto arguments = pointers_to(command);
   unique_socket output;
   if (on_line_)
     std::tie(output_, output) = make_pipe();
   auto [errors, errors_of_child] = make_pipe();
   pid_ = ::fork();
   if (pid_ == 0)
-    execute(arguments.data(), variables, output, errors_of_child.get());
+    execute(arguments.data(), environment.data(), output, errors_of_child.get());
   int error = errno;
   ::close(errors_of_child.release());
   if (pid_ < 0 || ::read(errors.get(), &error, sizeof error) > 0)
