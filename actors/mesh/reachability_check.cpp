@@ -115,7 +115,7 @@ void reachability_check::check_others() {
         const bool has_tried = failure && failure->find(callback_failure) != std::string::npos;
         if (has_tried && was_called_back_)
           failure.reset();
-        if (!failure && context_.options.check_own_address
+        if ((!failure || has_tried) && context_.options.check_own_address
             && !context_.network->is_reachable_from(address))
           conclude(fmt::format("has a loopback address, which {} on another machine cannot reach; "
                                "set mesh_options::listen",

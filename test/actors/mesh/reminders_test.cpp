@@ -126,8 +126,9 @@ struct mesh_backlog : mesh_reminders {
   /// Hosts entities that take `delay` for a reminder without blocking, and answer by a promise.
   static void host_slow(mesh_process& process, std::chrono::milliseconds delay) {
     using sink = caf::typed_actor<caf::reacts_to<int>>;
+    // Without an argument, CAF's spawn dereferences a null pointer, which UBSan reports.
     const auto silent = process.system.spawn(
-      [] { return sink::behavior_type{[](int) { return caf::delegated<void>{}; }}; });
+      [](int) { return sink::behavior_type{[](int) { return caf::delegated<void>{}; }}; }, 0);
     const auto behavior = [=, counts = &process.counts](waiter::pointer self,
                                                         const ownership& owner) {
       return waiter::behavior_type{[=](const reminder& due) {
