@@ -57,7 +57,9 @@ bool client_proxy::inspect(connection& from, std::string_view bytes) {
   constexpr std::size_t max_pattern_bytes = 32;
   static const auto watch = watch_patterns();
   ++totals_.at(from.member).packets;
-  if (packets_until_drop_ > 0 && --packets_until_drop_ == 0) {
+  const bool begins_drop = packets_until_drop_ == 1;
+  packets_until_drop_ -= packets_until_drop_ > 0 ? 1 : 0;
+  if (begins_drop) {
     mode_ = mode::drop_responses;
     for (const auto& each : connections_)
       if (const auto open = each.lock())

@@ -158,7 +158,8 @@ class Command(ClusterCase):
         self.assertIn("hit: one_lost_lease 1", self.lab(0, "--faults=none", "--", "sh", "-c", program))
 
     def test_a_refused_connection_is_a_hit_and_a_full_store_is_none_for_a_reader(self):
-        program = """(while :; do curl -sd '{"key":"YQ=="}' ${ETCD_ENDPOINTS%%,*}/v3/kv/range; sleep 0.1; done) >/dev/null &
+        program = """while :; do curl -so /dev/null -d '{"key":"YQ=="}' ${ETCD_ENDPOINTS%%,*}/v3/kv/range; sleep 0.1
+            done &
             for fault in 'no_quorum?member=1' full_store; do curl -sd '' "$TROUPE_LAB_URL/faults/$fault"; done"""
         self.assertIn("hit: no_quorum 1\n", self.lab(0, "--faults=none", "--", "sh", "-c", program))
 

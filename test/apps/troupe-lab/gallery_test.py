@@ -26,8 +26,9 @@ JOBS = 13 * min(len(os.sched_getaffinity(0)), 4)
 def search(program, *flags, fixed=False):
     """Returns the exit status and the output. It does not wait for the shrinking."""
     command = [*DIE_WITH_PARENT, LAB, "cluster", *flags, "--", sys.executable, "-B", GALLERY / f"{program}.py"]
+    command += ["--fixed"] * fixed
     with tempfile.TemporaryDirectory() as home, subprocess.Popen(
-            command + ["--fixed"] * fixed, cwd=home, text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as lab:
+            command, cwd=home, text=True, stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as lab:
         output = ""
         for line in lab.stdout:
             output += line
@@ -57,12 +58,13 @@ class GalleryCase(unittest.TestCase):
 
 class Sample(GalleryCase):
     def test_a_lock_changes_hands_and_a_watcher_misses_writes(self):
-        scripts = {"unfenced_write": "--script=1000 one_lost_lease", "compaction_skipped": "--script=1000 compacted_watch"}
-        self.check_all(lambda check, *case: check(*case, "--seeds=1"),
-                       [(check, *case) for case in scripts.items() for check in (self.assert_found, self.assert_passes)])
+        faults = {"unfenced_write": "one_lost_lease", "compaction_skipped": "compacted_watch"}
+        self.check_all(lambda check, program, fault: check(program, "--seeds=1", f"--script=1000 {fault}"),
+                       [(check, *case) for case in faults.items() for check in (self.assert_found, self.assert_passes)])
 
     def test_the_manual_lists_every_program(self):
-        self.assertCountEqual(re.findall(r"(?m)^\| `(\w+)\.py`", (ROOT / "docs/develop/faults.md").read_text()), PROGRAMS)
+        page = (ROOT / "docs/develop/faults.md").read_text()
+        self.assertCountEqual(re.findall(r"(?m)^\| `(\w+)\.py`", page), PROGRAMS)
 
 
 class Mistakes(GalleryCase):

@@ -51,7 +51,8 @@ class Client:
 
     def stream(self, path: str, request: object, timeout: float | None, needs_leader: bool = True) -> Iterator[Any]:
         headers = {"Grpc-Metadata-hasleader": "true"} if needs_leader else {}
-        post = urllib.request.Request(f"{URLS[self.member % len(URLS)]}/v3/{path}", json.dumps(request).encode(), headers)
+        url = f"{URLS[self.member % len(URLS)]}/v3/{path}"
+        post = urllib.request.Request(url, json.dumps(request).encode(), headers)
         try:
             with urllib.request.urlopen(post, timeout=timeout) as response:
                 yield from itertools.takewhile(lambda each: "error" not in each, map(json.loads, response))
@@ -139,7 +140,7 @@ class Publisher:
 
 def cache_problem(cache: set[str]) -> str | None:
     stored, _ = Client().read("services")
-    return None if cache == stored else f"the cache lacks {len(stored - cache)} keys, and has {len(cache - stored)} more"
+    return None if cache == stored else f"the cache lacks {len(stored - cache)} keys and has {len(cache - stored)} more"
 
 
 def fail(reason: str) -> NoReturn:
