@@ -53,18 +53,21 @@ bool client_proxy::connect(loopback_listener::tcp::socket client, std::size_t me
   return true;
 }
 
+void client_proxy::drop_responses() {
+  mode_ = mode::drop_responses;
+  for (const auto& each : connections_)
+    if (const auto open = each.lock())
+      open->tunnel->drop_responses();
+}
+
 bool client_proxy::inspect(connection& from, std::string_view bytes) {
   constexpr std::size_t max_pattern_bytes = 32;
   static const auto watch = watch_patterns();
   ++totals_.at(from.member).packets;
   const bool begins_drop = packets_until_drop_ == 1;
   packets_until_drop_ -= packets_until_drop_ > 0 ? 1 : 0;
-  if (begins_drop) {
-    mode_ = mode::drop_responses;
-    for (const auto& each : connections_)
-      if (const auto open = each.lock())
-        open->tunnel->drop_responses();
-  }
+  if (begins_drop)
+    drop_responses();
   from.tail += bytes;
   const auto was_sent = [&](const std::string& pattern) {
     return from.tail.find(pattern) != std::string::npos;
@@ -98,9 +101,7 @@ std::size_t client_proxy::set_mode(mode next) {
   mode before{};
   return for_each_connection(
     [&](connection& each) {
-      if (next == mode::drop_responses)
-        each.tunnel->drop_responses();
-      else if (next == mode::close || before == mode::drop_responses)
+      if (next == mode::close || before == mode::drop_responses)
         each.tunnel->close();
     },
     [&] {
@@ -110,10 +111,11 @@ std::size_t client_proxy::set_mode(mode next) {
 }
 
 void client_proxy::drop_responses_from(std::size_t packet) {
-  if (packet == 0)
-    set_mode(mode::drop_responses);
-  else
-    boost::asio::post(io_, [this, packet] { packets_until_drop_ = packet; });
+  boost::asio::post(io_, [this, packet] {
+    packets_until_drop_ = packet;
+    if (packet == 0)
+      drop_responses();
+  });
 }
 
 std::size_t client_proxy::silence() {

@@ -44,6 +44,7 @@ public:
 
   /// Applies to open and new connections, except silent ones. Leaving `drop_responses` closes the
   /// connections. Returns the number of open connections before the change.
+  /// @pre `next` is not `drop_responses`, which only `drop_responses_from` sets.
   std::size_t set_mode(mode next);
 
   /// Sets `drop_responses` when the clients have sent this many more packets, unless `set_mode`
@@ -69,6 +70,7 @@ private:
   };
 
   bool connect(loopback_listener::tcp::socket client, std::size_t member, std::uint16_t port);
+  void drop_responses();
   /// Returns false if the connection is to be closed.
   bool inspect(connection& from, std::string_view bytes);
 
