@@ -70,8 +70,7 @@ void check_not_removed(const configuration& known, member_id own, const std::str
       errc::data_foreign,
       directory
         + ": the member has been permanently removed from the cluster: move the directory away, "
-          "add "
-          "the member again (etcdctl member add), and start it with --initial-cluster-state "
+          "add the member again (etcdctl member add), and start it with --initial-cluster-state "
           "existing"};
 }
 

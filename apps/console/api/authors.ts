@@ -1,4 +1,4 @@
-// Reads who changed keys, and when.
+// Reads the authors and times of changes.
 
 import { type Bytes, label } from "../text/bytes";
 import { formatTime } from "../text/format";

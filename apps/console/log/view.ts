@@ -1,4 +1,4 @@
-// The Log view: who changed which keys under a prefix, newest first, as `troupectl log` shows it.
+// The Log view: the changes under a prefix with their authors, newest first, as in `troupectl log`.
 
 import { type LogChange, readLog } from "../api/authors";
 import { messageOf } from "../api/http";
