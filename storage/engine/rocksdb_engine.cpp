@@ -190,6 +190,8 @@ rocksdb_engine::rocksdb_engine(const std::filesystem::path& directory, rocksdb_o
   database.listeners.push_back(db_->pace);
   database.rate_limiter = options.yields_to_writes ? db_->pace : nullptr;
   database.writable_file_max_buffer_size = rocksdb_pace::piece_bytes;
+  if (options.adjust)
+    options.adjust(database, descriptors);
   check(writes ? rocksdb::DB::Open(database, directory.string(), descriptors, &handles, &db)
                : open_read_only(database, directory.string(), descriptors, present, handles, db),
         "open the database in " + directory.string());

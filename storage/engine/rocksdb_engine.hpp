@@ -7,10 +7,16 @@
 #include <cstddef>
 #include <cstdint>
 #include <filesystem>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
 #include <vector>
+
+namespace rocksdb {
+struct ColumnFamilyDescriptor;
+struct DBOptions;
+} // namespace rocksdb
 
 namespace troupe::storage {
 
@@ -43,6 +49,8 @@ struct rocksdb_options {
   std::uint64_t manifest_bytes = std::uint64_t{4} << 20;
   /// Throttles flushes and compactions while writes are running. A bulk load is faster without.
   bool yields_to_writes = true;
+  /// For tests: changes RocksDB's options just before the database opens.
+  std::function<void(rocksdb::DBOptions&, std::vector<rocksdb::ColumnFamilyDescriptor>&)> adjust;
 };
 
 /// Returns whether RocksDB has ever flushed to this directory: it has a table or a blob file.

@@ -163,7 +163,7 @@ std::string text(const std::vector<mvcc::key_value>& all) {
   return out;
 }
 
-std::string text(const std::vector<mvcc::event>& all) {
+std::string text(std::span<const mvcc::event> all) {
   std::string out;
   for (const auto& e : all)
     out += describe(e) + "\n";

@@ -58,9 +58,6 @@ std::filesystem::path memory_machine::path(const std::string& directory) const {
 }
 
 std::unique_ptr<engine> rocksdb_machine::open(const std::string& directory) {
-  rocksdb_options options;
-  options.memory_bytes = 16 << 20;
-  options.skiplist_memtable = skiplist_memtable_;
   return std::make_unique<rocksdb_engine>(path(directory), options);
 }
 
@@ -81,7 +78,9 @@ std::filesystem::path rocksdb_machine::path(const std::string& directory) const 
 std::unique_ptr<engine_machine> make_machine(engine_kind kind) {
   if (kind == engine_kind::memory)
     return std::make_unique<memory_machine>();
-  return std::make_unique<rocksdb_machine>(kind == engine_kind::rocksdb_skiplist);
+  auto machine = std::make_unique<rocksdb_machine>();
+  machine->options.skiplist_memtable = kind == engine_kind::rocksdb_skiplist;
+  return machine;
 }
 
 std::string kind_name(engine_kind kind) {

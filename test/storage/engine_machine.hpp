@@ -37,8 +37,7 @@ private:
 
 class rocksdb_machine final : public engine_machine {
 public:
-  explicit rocksdb_machine(bool skiplist_memtable = false)
-      : skiplist_memtable_(skiplist_memtable) {}
+  rocksdb_options options{.memory_bytes = 16 << 20};
 
   std::unique_ptr<engine> open(const std::string& directory) override;
 
@@ -47,7 +46,6 @@ public:
   std::filesystem::path path(const std::string& directory) const override;
 
 private:
-  bool skiplist_memtable_;
   temporary_directory temporary_{std::filesystem::temp_directory_path(), "troupe_engine_"};
   std::filesystem::path root_ = temporary_.path();
 };

@@ -1,45 +1,69 @@
 #include "test/storage/store_model.hpp"
 
+#include <algorithm>
+
 namespace troupe::mvcc {
+
+std::vector<const key_value*> store_model::find(const key_range& range,
+                                                std::int64_t revision) const {
+  std::vector<const key_value*> found;
+  for (auto key = changes_.lower_bound(range.begin);
+       key != changes_.end() && range.contains(key->first); ++key) {
+    const auto later = std::ranges::partition_point(
+      key->second, [&](std::size_t position) { return events_[position].at.main <= revision; });
+    if (later != key->second.begin() && events_[later[-1]].kind == event::type::put)
+      found.push_back(&events_[later[-1]].kv);
+  }
+  return found;
+}
 
 std::vector<key_value> store_model::visit(const key_range& range, std::int64_t revision) const {
   std::vector<key_value> found;
-  for (const auto& [key, kv] : at(revision))
-    if (range.contains(key))
-      found.push_back(kv);
+  for (const auto* kv : find(range, revision))
+    found.push_back(*kv);
   return found;
 }
 
-std::vector<event> store_model::events(std::int64_t first, std::int64_t last) const {
-  std::vector<event> found;
-  for (const auto& e : events_)
-    if (e.at.main >= first && e.at.main <= last)
-      found.push_back(e);
+std::map<std::string, key_value> store_model::at(std::int64_t revision) const {
+  std::map<std::string, key_value> found;
+  for (const auto* kv : find({}, revision))
+    found[kv->key] = *kv;
   return found;
+}
+
+std::span<const event> store_model::events(std::int64_t first, std::int64_t last) const {
+  const auto revision_of = [](const event& e) { return e.at.main; };
+  const auto begin = std::ranges::lower_bound(events_, first, {}, revision_of);
+  return {begin, std::ranges::upper_bound(begin, events_.end(), last, {}, revision_of)};
 }
 
 void store_model::put(const std::string& key, const std::string& value, lease_id lease) {
-  auto& now = next();
-  auto& kv = now[key];
-  const auto main = revision();
-  kv = {key, value, kv.version == 0 ? main : kv.create_revision, main, kv.version + 1, lease};
-  events_.push_back({event::type::put, {main, subs_++}, kv});
+  key_value kv{.key = key, .value = value, .version = 1, .lease = lease};
+  for (const auto* old : find(key_range::of(key, {}), revision())) {
+    kv.create_revision = old->create_revision;
+    kv.version += old->version;
+  }
+  add(event::type::put, std::move(kv));
 }
 
 std::vector<key_value> store_model::delete_range(const key_range& range) {
-  const auto gone = visit(range, revision());
-  for (const auto& kv : gone) {
-    next().erase(kv.key);
-    events_.push_back(
-      {event::type::deletion, {revision(), subs_++}, {.key = kv.key, .mod_revision = revision()}});
-  }
+  auto gone = visit(range, revision());
+  for (const auto& kv : gone)
+    add(event::type::deletion, {.key = kv.key});
   return gone;
 }
 
-store_model::contents& store_model::next() {
-  if (subs_ == 0)
-    history_.push_back(history_.back());
-  return history_.back();
+void store_model::roll_back(std::int64_t last) {
+  for (; revision() > last; events_.pop_back())
+    changes_[events_.back().kv.key].pop_back();
+}
+
+void store_model::add(event::type kind, key_value kv) {
+  kv.mod_revision = revision() + (subs_ == 0 ? 1 : 0);
+  if (kv.version == 1)
+    kv.create_revision = kv.mod_revision;
+  changes_[kv.key].push_back(events_.size());
+  events_.push_back({kind, {kv.mod_revision, subs_++}, std::move(kv)});
 }
 
 std::string describe(const key_value& kv) {

@@ -1,36 +1,34 @@
 #pragma once
 
-#include "messages/errc.hpp"
 #include "storage/mvcc/event.hpp"
 #include "storage/mvcc/key_range.hpp"
 
 #include <cstdint>
 #include <map>
-#include <optional>
+#include <span>
 #include <string>
 #include <vector>
 
 namespace troupe::mvcc {
 
-/// The MVCC store in the simplest way that can be right: the whole key space at every revision.
+/// The MVCC store in the simplest way that can be right: the list of all changes.
 class store_model {
 public:
-  using contents = std::map<std::string, key_value>;
-
   std::int64_t revision() const {
-    return static_cast<std::int64_t>(history_.size());
+    return events_.empty() ? 1 : events_.back().at.main;
   }
 
   std::int64_t compacted = -1;
 
-  const contents& at(std::int64_t revision) const {
-    return revision == 0 ? history_.front() : history_[static_cast<std::size_t>(revision) - 1];
-  }
+  /// The keys of `range` that exist at `revision`. Valid until the next change.
+  std::vector<const key_value*> find(const key_range& range, std::int64_t revision) const;
 
+  /// Copies of them.
   std::vector<key_value> visit(const key_range& range, std::int64_t revision) const;
+  std::map<std::string, key_value> at(std::int64_t revision) const;
 
-  /// The changes with first <= revision <= last.
-  std::vector<event> events(std::int64_t first, std::int64_t last) const;
+  /// The changes with first <= revision <= last. Valid until the next change.
+  std::span<const event> events(std::int64_t first, std::int64_t last) const;
 
   // A transaction: begin, then changes; the first one takes the next revision.
   void begin() {
@@ -40,12 +38,15 @@ public:
   void put(const std::string& key, const std::string& value, lease_id lease);
   std::vector<key_value> delete_range(const key_range& range);
 
-private:
-  contents& next();
+  /// Drops the changes after `last`.
+  void roll_back(std::int64_t last);
 
-  /// By revision, from 1.
-  std::vector<contents> history_{{}};
+private:
+  void add(event::type kind, key_value kv);
+
   std::vector<event> events_;
+  /// The positions of each key's changes in `events_`.
+  std::map<std::string, std::vector<std::size_t>> changes_;
   std::int64_t subs_ = 0;
 };
 
