@@ -199,6 +199,46 @@ TEST_F(change_feed, creates_unknown_leases_of_live_keys) {
                                    lease_granted({-1}, 60).value()));
 }
 
+TEST_F(change_feed, keeps_events_until_twice_its_limit_was_added_without_a_read) {
+  const auto has_newest_after = [&](int puts) {
+    for (source.journal().begin_read(); puts > 0; --puts)
+      put(std::string(journal_bytes / 5, 'v'));
+    std::string change;
+    return source.journal().find_events(source.revision(), change);
+  };
+  for (int i = 0; i < 3; ++i)
+    EXPECT_TRUE(has_newest_after(8));
+  std::string change;
+  EXPECT_TRUE(source.journal().find_events(source.revision() - 3, change));
+  EXPECT_FALSE(source.journal().find_events(source.revision() - 5, change));
+  EXPECT_FALSE(has_newest_after(11));
+}
+
+TEST_F(change_feed, keeps_more_records_for_an_active_client_and_each_only_once) {
+  for (const bool is_active : {false, true}) {
+    if (is_active)
+      source.journal().begin_read();
+    const auto before = index;
+    for (int i = 0; i < 2; ++i) {
+      source.put(family::v2, "k", std::string(journal_bytes / 5, 'v'));
+      commit();
+      commit();
+    }
+    EXPECT_EQ(source.journal().find_after(before).has_value(), is_active);
+    EXPECT_EQ(source.journal().find_after(before + 2).value().next.value().after.index, before + 3);
+  }
+}
+
+TEST_F(change_feed, replays_the_stamp_of_a_revision_and_a_raised_feature_level) {
+  follow();
+  source.raise_feature_level(8);
+  commit();
+  follow();
+  source.set_stamp("stamp");
+  put();
+  EXPECT_EQ(read().changes(0).stamp(), "stamp");
+}
+
 TEST(change_replay, rejects_changes_that_do_not_continue_the_store) {
   for (const auto* text : {
          "revision: 2",

@@ -179,5 +179,66 @@ TEST(count_index, changes_while_refine_reads_are_not_lost) {
     w.check({key(random() % 300), key(300 + random() % 300)}, w.newest());
 }
 
+TEST(count_index, counts_stay_right_while_many_chunks_split_and_merge) {
+  count_index index{{.bucket_keys = 2}, 1, true};
+  std::set<std::string> keys;
+  std::int64_t at = 1;
+  const auto change = [&](std::size_t first, std::size_t last, int by) {
+    ++at;
+    for (auto n = first; n < last; ++n) {
+      by > 0 ? static_cast<void>(keys.insert(key(n))) : static_cast<void>(keys.erase(key(n)));
+      index.add({{at, by, key(n)}});
+    }
+    while (index.refine(at, 500, [&](const key_range& range, const auto& show) {
+      for (auto k = keys.lower_bound(range.begin);
+           k != keys.end() && range.contains(*k) && show(*k);)
+        ++k;
+      return errc::none;
+    })) {
+    }
+    std::size_t buckets = 0;
+    index.visit([&](const count_index::bucket& each) { buckets += each.keys < 4 ? 1 : 10'000; });
+    EXPECT_EQ(index.buckets(), buckets) << "each is below twice its target";
+    for (const std::size_t n : {0, 300, 700}) {
+      const auto part = index.count({key(n), std::nullopt}, at).value();
+      EXPECT_EQ(part.keys, std::distance(keys.lower_bound(part.begin), keys.end()));
+      EXPECT_EQ(part.end, std::nullopt);
+    }
+  };
+  change(0, 1200, 1);
+  EXPECT_EQ(index.buckets(), 600U);
+  for (std::size_t n = 10; n < 1150; n += 20)
+    change(n, n + 20, -1);
+  EXPECT_LT(index.buckets(), 40U);
+  EXPECT_EQ(index.count(all, 2).value().keys, 1200);
+}
+
+TEST(count_index, a_bucket_whose_read_failed_is_read_again) {
+  world w{{.bucket_keys = 2}, 0};
+  for (std::size_t i = 0; i < 4; ++i)
+    w.change(key(i));
+  EXPECT_TRUE(w.index.refine(1, 100, [](const auto&, const auto&) { return errc::compacted; }));
+  w.refine_all();
+  EXPECT_EQ(w.index.buckets(), 2U);
+}
+
+TEST(count_index, a_restored_bucket_that_has_grown_is_split) {
+  world w{{.bucket_keys = 2}, 8};
+  w.index.restore({{"", 8, true}});
+  w.refine_all();
+  EXPECT_EQ(w.index.buckets(), 4U);
+}
+
+TEST(count_index, recalls_a_recent_count_for_the_rest_of_its_range_at_its_revision) {
+  count_index index{{}, 100, false};
+  for (std::int64_t at = 1; at <= 17; ++at)
+    index.remember_count(at, {at, "b", "y"});
+  EXPECT_EQ(index.recall_count({"b", "y"}, 2).value().keys, 2);
+  EXPECT_EQ(index.recall_count({"c", "y"}, 17).value().keys, 17);
+  EXPECT_FALSE(index.recall_count({"a", "y"}, 17));
+  EXPECT_FALSE(index.recall_count({"b", "x"}, 17));
+  EXPECT_FALSE(index.recall_count({"b", "y"}, 1)) << "only the last sixteen are kept";
+}
+
 } // namespace
 } // namespace troupe::mvcc

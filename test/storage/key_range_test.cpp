@@ -20,5 +20,12 @@ TEST(key_prefix, has_no_end_without_a_next_prefix) {
   }
 }
 
+TEST(key_range, an_intersection_has_the_later_begin_and_the_earlier_end) {
+  for (const auto& other : {key_range{"a", "y"}, key_range{"a", std::nullopt}}) {
+    EXPECT_EQ(intersection_of({"b", "x"}, other), (key_range{"b", "x"}));
+    EXPECT_EQ(intersection_of(other, {"b", "x"}), (key_range{"b", "x"}));
+  }
+}
+
 } // namespace
 } // namespace troupe::mvcc

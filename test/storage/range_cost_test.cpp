@@ -365,6 +365,50 @@ TEST(head_cache, does_not_grow_with_deleted_keys) {
   EXPECT_EQ(heads.memory_bytes(), 2 * one_key);
 }
 
+TEST(head_cache, evicts_the_least_recently_used_key_and_keeps_no_huge_one) {
+  constexpr std::size_t budget = 8000;
+  head_cache heads{budget};
+  heads.at("hot").is = head_cache::known::present;
+  for (int i = 0; i < 100; ++i) {
+    heads.at(std::to_string(i) + std::string(500, 'k')).is = head_cache::known::present;
+    ASSERT_EQ(heads.at("hot").is, head_cache::known::present);
+    ASSERT_LE(heads.memory_bytes(), budget);
+  }
+  EXPECT_EQ(heads.at("90" + std::string(500, 'k')).is, head_cache::known::present);
+  EXPECT_EQ(heads.at("80" + std::string(500, 'k')).is, head_cache::known::no);
+  heads.at(std::string(1001, 'k')).is = head_cache::known::present;
+  EXPECT_EQ(heads.at(std::string(1001, 'k')).is, head_cache::known::no);
+}
+
+TEST(range_changes, seeks_past_old_versions_and_gives_up_at_its_limit) {
+  storage::memory_engine engine;
+  store kv{engine};
+  for (int i = 0; i < 100; ++i)
+    for (const auto* key : {"a", "b"})
+      kv.begin()->put(key, "v", {}, false);
+  kv.commit({{1}, {1}});
+  const auto recent = kv.snapshot()->changes_of({"a", "c"}, 200, 100);
+  EXPECT_TRUE(recent.is_complete);
+  EXPECT_EQ(recent.revisions, (std::vector<std::int64_t>{-1, 200, 201}));
+  EXPECT_EQ(recent.work, (2U * (1 + 8)) + (3 * 8)) << "per key eight old versions and a seek";
+  const auto all = kv.snapshot()->changes_of({"a", "c"}, 2, 100);
+  EXPECT_FALSE(all.is_complete);
+  EXPECT_EQ(all.work, 100U + 8);
+}
+
+TEST(scan_meter, counts_each_get_once) {
+  storage::memory_engine engine;
+  store kv{engine};
+  kv.begin()->put("k", "v", {}, false);
+  kv.commit({{1}, {1}});
+  scan_meter meter;
+  const auto view = kv.snapshot(&meter);
+  std::optional<key_value> found;
+  view->get("k", 2, found);
+  view->get_cached("k", 2, 100, found);
+  EXPECT_EQ(meter.keys, 2U);
+}
+
 INSTANTIATE_TEST_SUITE_P(history, range_cost, testing::Bool(),
                          [](const auto& info) { return info.param ? "flushed" : "in_memtable"; });
 

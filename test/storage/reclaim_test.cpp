@@ -231,5 +231,29 @@ TEST(obsolete_versions, splits_an_interval_at_the_floor_and_loses_nothing) {
   EXPECT_EQ(tracked.take_through(11), (storage::version_totals{1, 1 << 20}));
 }
 
+TEST(obsolete_versions, merges_small_neighbours_and_keeps_large_ones_apart) {
+  obsolete_versions versions;
+  versions.append({0, 10, {10, 10}});
+  versions.append({10, 20, {30, 30}});
+  versions.append({20, 30, {1, 1 << 20}});
+  EXPECT_EQ(versions.take_through(10).count, 20U);
+  EXPECT_EQ(versions.take_through(20), (storage::version_totals{20, 20}));
+}
+
+TEST(history_removal, reports_what_a_delete_frees_and_rewrites_only_once) {
+  storage::memory_engine engine;
+  store kv{engine};
+  kv.begin()->put("large", std::string(10'000, 'v'), {}, false);
+  kv.begin()->put("k", "value", {}, false);
+  kv.begin()->delete_range(key_range::of("k", {}));
+  kv.compact(4);
+  kv.commit({{1}, {1}});
+  const auto first = kv.remove_history(false);
+  EXPECT_EQ(first.released, (storage::version_totals{2, 7}));
+  EXPECT_EQ(first.reclaimable_bytes, 7U + (2 * 16));
+  EXPECT_TRUE(kv.remove_history(true).rewritten);
+  EXPECT_FALSE(kv.remove_history(true).rewritten);
+}
+
 } // namespace
 } // namespace troupe::mvcc

@@ -157,5 +157,43 @@ TEST_F(stamped_store, the_log_continues_inside_a_large_revision) {
   EXPECT_EQ(changes, keys);
 }
 
+TEST_F(stamped_store, a_later_change_from_well_before_the_time_is_a_clock_error) {
+  write({10 * second, 30 * second, 15 * second});
+  EXPECT_THAT(at(20 * second), HasSubstr("revision 3 has a later time"));
+}
+
+TEST_F(stamped_store, a_search_pauses_between_events_and_names_the_first_later_revision) {
+  write({10 * second, 20 * second, 30 * second});
+  int pauses = 0;
+  meter.pause_at = 1;
+  meter.pause = [&] { meter.pause_at = meter.work() + (++pauses); };
+  troupepb::FindRevisionRequest request;
+  request.set_time_ms(start + (25 * second));
+  EXPECT_EQ(read::find_revision(*store.pin(), request, meter).first_later_revision(), 4);
+  EXPECT_EQ(pauses, 3);
+}
+
+TEST_F(stamped_store, the_log_shows_readable_keys_in_its_range_and_authors_only_if_allowed) {
+  store.set_stamp(encode_stamp(start, {}, "alice", "10.0.0.7:1"));
+  for (const auto* key : {"a", "b", "c", "b", "b"})
+    store.begin()->put(key, "v", {}, false);
+  commit();
+  troupepb::LogRequest request;
+  request.set_key("b");
+  request.set_range_end("\0"s);
+  request.set_end_revision(5);
+  const auth::range_set readable{std::vector<mvcc::key_range>{{"a", "c"}}};
+  for (const bool allowed : {true, false}) {
+    const auto page = read::read_change_log(*store.pin(), readable, allowed, request, meter);
+    ASSERT_EQ(page.entries_size(), 2);
+    EXPECT_EQ(page.entries(1).revision(), 5);
+    EXPECT_EQ(page.entries(1).author().address(), allowed ? "10.0.0.7" : "");
+    EXPECT_EQ(page.shows_authors(), allowed);
+  }
+  EXPECT_EQ(meter.keys, 8U);
+  request.set_start_revision(6);
+  EXPECT_EQ(read::read_change_log(*store.pin(), readable, true, request, meter).entries_size(), 0);
+}
+
 } // namespace
 } // namespace troupe::stamp_tests

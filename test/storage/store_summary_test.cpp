@@ -104,13 +104,67 @@ TEST_F(store_summary_test, reads_format_1_ignores_unusable_records_and_hashes_no
   // At revision 11: five keys below "105", and five from there on.
   const auto valid = "\1\13\1\0\0\5\0\0\5\0\3"s + "105";
   for (const auto& record :
-       {valid, ""s, "\2" + valid.substr(1), "\1\5" + valid.substr(2), valid.substr(0, 12)}) {
+       {valid, ""s, "\2" + valid.substr(1), "\1\5" + valid.substr(2), valid.substr(0, 12),
+        valid.substr(0, 5), valid + "\1\4\0"s, valid + "\1\3\0"s, valid.substr(0, 7) + "\1x"s}) {
     overwrite_summary(record);
     reopen();
     EXPECT_EQ(kv->keys().has_value(), record == valid);
     EXPECT_EQ(count({"", std::nullopt}), 300);
     EXPECT_EQ(hash(), before);
   }
+}
+
+TEST_F(store_summary_test, is_not_used_if_the_later_events_contradict_it) {
+  using namespace std::string_literals;
+  kv->begin()->put("k", "v", {}, false);
+  kv->begin()->delete_range({});
+  commit();
+  for (const bool loses_event : {false, true}) {
+    overwrite_summary("\1\2\1\0\0"s + (loses_event ? '\1' : '\0') + "\0\0"s);
+    const auto batch = engine->make_batch();
+    if (loses_event)
+      batch->erase(storage::family::events, event_key{{3, 0}}.view());
+    engine->write(*batch);
+    EXPECT_EQ(saved_obsolete(), std::nullopt);
+  }
+}
+
+TEST_F(store_summary_test, is_written_after_16_mib_of_changes_or_a_compaction_beyond_it) {
+  count_index counts{{}, 1, true};
+  store_summary summary{*engine, counts, {}};
+  const std::vector<event> mebibyte(1024);
+  store_state state;
+  const auto writes = [&](std::span<const event> events) {
+    overwrite_summary("old");
+    ++state.revision;
+    summary.on_commit(state, summary_feature_level, events, {});
+    std::string record;
+    return engine->latest().get(storage::family::meta, summary_key, record) && record != "old";
+  };
+  summary.on_reclaimed({});
+  for (int round = 1; round <= 32; ++round)
+    ASSERT_EQ(writes(mebibyte), round % 16 == 0) << round;
+  state.compacted = state.revision;
+  EXPECT_FALSE(writes({}));
+  state.compacted = state.revision;
+  EXPECT_TRUE(writes({}));
+  summary.on_measured({});
+  EXPECT_TRUE(writes({}));
+  EXPECT_FALSE(writes({}));
+}
+
+TEST_F(store_summary_test, keeps_the_result_of_a_scan_for_obsolete_versions) {
+  fill(summary_feature_level - 1);
+  reopen();
+  kv->raise_feature_level(summary_feature_level);
+  while (kv->refine_counts(100)) {
+  }
+  kv->compact(2);
+  commit();
+  EXPECT_FALSE(kv->remove_history(false).rewritten);
+  kv->begin()->put("large", std::string(std::size_t{12} << 20, 'v'), {}, false);
+  commit();
+  EXPECT_EQ(saved_obsolete().value().count, 2U);
 }
 
 } // namespace

@@ -171,5 +171,35 @@ TEST_F(paced_stores, writes_continue_while_the_peer_of_a_lone_leader_catches_up)
   EXPECT_LT(backlog_of(stores[1]), 1s);
 }
 
+TEST_F(paced_stores, a_follower_is_slow_if_it_is_mostly_busy_and_the_leader_is_not) {
+  stores[1].per_entry = stores[2].per_entry = 3ms;
+  for (const auto own : {500us, 2000us}) {
+    stores[0].per_entry = own;
+    run_for(3s);
+    EXPECT_EQ(pacer.is_slow({2}), own == 500us);
+  }
+}
+
+TEST_F(paced_stores, idle_followers_do_not_make_a_busy_leader_slow) {
+  run_for(1500ms);
+  stores[1].runs = stores[2].runs = false;
+  for (int period = 1; period <= 3; ++period) {
+    pacer.on_progress({.from = {1}, .applied = {last}, .busy_ns = period * 3'000'000'000ULL});
+    EXPECT_FALSE(pacer.end_period(voters, 1500ms));
+  }
+}
+
+TEST_F(paced_stores, a_slow_log_lets_more_entries_share_each_fsync) {
+  for (pacer.update(voters, true, true); pacer.has_room(); ++last)
+    pacer.on_append(cost);
+  EXPECT_EQ(last * cost, apply_pacer::max_window / 4);
+}
+
+TEST_F(paced_stores, the_window_grows_to_what_a_store_applies_in_the_target_time) {
+  run_for(500ms);
+  EXPECT_GT(backlog_of(stores[0]), 400ms);
+  EXPECT_LT(backlog_of(stores[0]), 550ms);
+}
+
 } // namespace
 } // namespace troupe::raft

@@ -296,5 +296,121 @@ TEST_F(health_monitors, a_lost_link_counts_only_while_the_leader_still_sends) {
   EXPECT_EQ(second.monitor.verdict(), member_health{});
 }
 
+// docs/operate/monitoring.md states these times.
+TEST_F(health_monitors, each_verdict_comes_at_its_threshold) {
+  using enum health_cause;
+  const auto time_to = [&](health_cause cause, const std::function<void()>& each_tick = {}) {
+    auto time = -tick_length; // the first tick only starts the wait
+    for (; third.monitor.verdict().cause != cause && time < 1min; time += tick_length)
+      run_for(tick_length, each_tick);
+    leader.log.takes = second.log.takes = third.log.takes = 0ms;
+    leader.apply.takes = second.apply.takes = third.apply.takes = 0ms;
+    third.store.flushes_done = third.store.flushes_begun;
+    run_for(20s);
+    return time.count();
+  };
+  third.log.takes = hung;
+  EXPECT_EQ(time_to(log_stalled), 1500);
+  third.apply.takes = hung;
+  EXPECT_EQ(time_to(apply_stalled), 1500);
+  leader.log.takes = second.log.takes = third.log.takes = hung;
+  EXPECT_EQ(time_to(log_stalled), 4000);
+  leader.apply.takes = second.apply.takes = third.apply.takes = hung;
+  EXPECT_EQ(time_to(apply_stalled), 15'000);
+  ++third.store.flushes_begun;
+  EXPECT_EQ(time_to(flush_stalled), 15'000);
+  EXPECT_EQ(time_to(replication_stalled, [&] { third.monitor.on_append({1}, {5}, true); }), 2000);
+  EXPECT_EQ(time_to(lagging, [&] { third.monitor.on_quorum_applied({1'000'000}); }), 3000);
+}
+
+TEST_F(health_monitors, a_verdict_improves_only_after_half_a_second) {
+  third.apply.takes = hung;
+  run_for(2s);
+  third.apply.takes = 0ms;
+  run_for(450ms);
+  EXPECT_FALSE(third.monitor.verdict().serving);
+  run_for(50ms);
+  EXPECT_TRUE(third.monitor.verdict().serving);
+}
+
+TEST_F(health_monitors, a_member_that_stopped_serving_must_get_within_a_second_to_serve_again) {
+  for (const auto slow : {&monitored::log, &monitored::apply}) {
+    (third.*slow).takes = 1400ms;
+    run_for(slow == &monitored::log ? 0s : 10s,
+            [&] { ASSERT_TRUE(third.monitor.verdict().serving); });
+    (third.*slow).takes = hung;
+    run_for(5s);
+    (third.*slow).takes = 1400ms;
+    run_for(10s, [&] { ASSERT_FALSE(third.monitor.verdict().serving); });
+    (third.*slow).takes = 0ms;
+    run_for(1s);
+    EXPECT_TRUE(third.monitor.verdict().serving);
+  }
+}
+
+TEST_F(health_monitors, a_follower_that_falls_far_behind_after_a_long_run_ends_its_watches) {
+  run_for(20s);
+  run_for(6s, [&] { third.monitor.on_quorum_applied({1'000'000}); });
+  EXPECT_FALSE(third.monitor.verdict().keeps_watches);
+}
+
+TEST_F(health_monitors, late_responses_are_no_fault_while_the_quorum_needs_this_member) {
+  second.store.feature_level = apply_progress_level;
+  entries_per_tick = 0;
+  for (const std::uint64_t quorum_applied : {5, 6}) {
+    commit = quorum_applied;
+    run_for(3s, [&] { second.monitor.on_append({1}, {5}, true); });
+    EXPECT_EQ(second.monitor.verdict().serving, quorum_applied == 5);
+  }
+}
+
+TEST_F(health_monitors, a_restored_link_counts_again) {
+  second.monitor.on_link({1}, false);
+  second.monitor.on_link({1}, true);
+  run_for(3s, [&] { second.monitor.on_append({1}, {5}, false); });
+  EXPECT_TRUE(second.monitor.verdict().serving);
+}
+
+TEST_F(health_monitors, a_report_counts_for_an_election_timeout_and_only_from_a_voter) {
+  for (const auto from : {member_id{2}, member_id{9}})
+    leader.monitor.on(
+      {.from = from, .leader = {1}, .window_ms = 1, .log_lag_ms = 100, .healthy = false});
+  run_for(950ms);
+  EXPECT_TRUE(leader.monitor.is_degraded({2}) && leader.monitor.waits_for_log({2}));
+  EXPECT_FALSE(leader.monitor.is_degraded({9}));
+  run_for(50ms);
+  EXPECT_FALSE(leader.monitor.is_degraded({2}) || leader.monitor.waits_for_log({2}));
+}
+
+TEST_F(health_monitors, a_peer_that_has_applied_less_does_not_count_as_faster) {
+  second.apply.takes = third.apply.takes = hung;
+  run_for(500ms);
+  leader.log.takes = hung;
+  run_for(2s);
+  EXPECT_TRUE(leader.monitor.verdict().serving);
+}
+
+TEST(lag_tracker,
+     work_is_slow_from_the_third_slow_completion_until_a_fast_one_or_ten_idle_seconds) {
+  lag_tracker tracker{1s};
+  lag_tracker::duration now{0};
+  std::uint64_t number = 0;
+  const auto slow_for_after = [&](lag_tracker::duration takes) {
+    tracker.sample(now, number + 1, number);
+    tracker.sample(now += takes, number + 1, number);
+    ++number;
+    tracker.sample(now, number, number);
+    return tracker.slow_for();
+  };
+  for (const bool idles : {false, true}) {
+    for (const auto expected : {0s, 0s, 3s})
+      EXPECT_EQ(slow_for_after(1s), expected);
+    tracker.sample(now += 9s, number, number);
+    EXPECT_EQ(tracker.slow_for(), 3s);
+    idles ? tracker.sample(now += 1s, number, number) : static_cast<void>(slow_for_after(999ms));
+    EXPECT_EQ(tracker.slow_for(), 0s);
+  }
+}
+
 } // namespace
 } // namespace troupe::raft

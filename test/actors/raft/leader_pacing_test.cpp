@@ -94,6 +94,12 @@ TEST_F(leader_pacing, refuses_proposals_that_wait_too_long) {
   EXPECT_EQ(core.state().log().last(), at(1, 3));
 }
 
+TEST_F(leader_pacing, bounds_the_bytes_of_delayed_proposals_but_takes_one_of_any_size) {
+  const blob huge{std::string(65 << 20, 'v')};
+  EXPECT_EQ(refused(core.on(propose{{{.counter = 7, .payload = huge}}})), errc::none);
+  EXPECT_EQ(refused(proposed("x", 8)), errc::too_many_requests);
+}
+
 TEST_F(leader_pacing, refuses_delayed_proposals_when_it_transfers_leadership) {
   proposed("x");
   EXPECT_EQ(refused(core.on(transfer_leadership{})), errc::leader_changed);

@@ -243,6 +243,30 @@ TEST(progress, a_snapshot_on_its_way_ends_when_it_arrives_or_fails) {
   EXPECT_EQ(follower.snapshot_not_before, 77u);
 }
 
+TEST(progress, a_new_probe_may_leave_at_once_unless_the_follower_denies_what_it_has_confirmed) {
+  for (const std::uint64_t hint : {5, 4}) {
+    progress follower{{.appends = 1, .bytes = 1000}};
+    follower.on_accepted({5}, {}, {});
+    follower.on_sent(at(1, 5), at(1, 6), 10, {});
+    follower.on_rejected({hint});
+    EXPECT_EQ(follower.may_send_entries(), hint == 5);
+    follower.on_accepted({5}, {}, {});
+    EXPECT_TRUE(follower.may_send_entries()) << "the rejected append is no longer in flight";
+  }
+}
+
+TEST(progress, the_pause_after_failed_snapshots_doubles_until_one_is_installed) {
+  progress follower{{.appends = 1, .bytes = 1000}};
+  for (const bool installed : {false, true}) {
+    if (installed)
+      follower.on_snapshot_installed({5});
+    for (const std::uint64_t pause : {10, 20, 40}) {
+      follower.on_snapshot_failed(100, 10);
+      EXPECT_EQ(follower.snapshot_not_before, 100 + pause);
+    }
+  }
+}
+
 } // namespace
 
 } // namespace troupe::raft

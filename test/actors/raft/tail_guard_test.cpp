@@ -110,5 +110,25 @@ TEST(tail_guard, ends_the_term_of_a_leader_that_counts_on_the_lost_entry) {
   EXPECT_THROW(other.on(heartbeat), outdated_error) << "the damage does not explain entry 4";
 }
 
+TEST(tail_guard, a_shorter_log_proves_nothing_once_its_member_has_caught_up_or_is_long_silent) {
+  const electorate voters{.incoming = {us, second, third}};
+  for (const bool catches_up : {true, false}) {
+    tail_guard guard{at(1, 3), false};
+    guard.on(pre_vote_of(second, false));
+    if (catches_up)
+      guard.on(vote_request(2, at(1, 3)));
+    for (int ticks = catches_up ? 100 : 0; ticks <= 100; ++ticks)
+      guard.on_leaderless_tick(us, voters, false, 10);
+    guard.on(pre_vote_of(third, false));
+    guard.on_leaderless_tick(us, voters, false, 10);
+    EXPECT_EQ(guard.required(at(1, 2)), at(1, 3));
+  }
+}
+
+TEST(tail_guard, an_intact_member_announces_no_torn_tail) {
+  follower_core core{make_replica({.term = 1})};
+  EXPECT_TRUE(core.on(store_sample{}).to_send_now.empty());
+}
+
 } // namespace
 } // namespace troupe::raft

@@ -1,120 +1,14 @@
+#include "actors/raft/core/candidate_core.hpp"
 #include "actors/raft/core/config_change.hpp"
 #include "actors/raft/core/follower_core.hpp"
 #include "actors/raft/core/leader_core.hpp"
 #include "actors/raft/core/pre_candidate_core.hpp"
-#include "messages/bootstrap_record.hpp"
-#include "messages/feature_level.hpp"
 #include "test/actors/raft/following.hpp"
+#include "test/actors/raft/witness_pair.hpp"
 
 #include <gtest/gtest.h>
 
 namespace troupe::raft::witness_tests {
-
-witness_record record_of(std::uint64_t generation, member_id holder = {}) {
-  return {{1}, make_bootstrap_id(7), at(1, 1), 9, generation, holder};
-}
-
-/// In a key that was created at revision 3.
-witness_record bound(witness_record record, std::uint64_t commit) {
-  record.created = 3;
-  record.commit = {commit};
-  return record;
-}
-
-configuration pair_members() {
-  auto members = with_bootstrap_id(members_of({us, second}), make_bootstrap_id(7));
-  members.witness_epoch = at(1, 1);
-  return members;
-}
-
-/// One member of a pair, whose disk, store and witness respond within the tick.
-template <class Core>
-struct paired {
-  explicit paired(const witness_record& stored = record_of(4), bool lacks_state = false,
-                  const configuration& members = pair_members())
-      : value{encode(stored)}, version{stored.generation},
-        level{stored.is_bound() ? bound_witness_feature_level : topology_feature_level},
-        core{replica{{.id = us, .lacks_state = lacks_state, .has_witness = true},
-                     {.hard = {.term = {2}, .voted_for = us},
-                      .entries = log_of({1}),
-                      .applied = at(1, 1),
-                      .membership = members,
-                      .witness = witness_memory{stored, {2, 100}}},
-                     1}} {
-    take(core.start());
-  }
-
-  void take(output step) {
-    if (step.next_role)
-      next_role = step.next_role->role;
-    if (step.witness && step.witness->request)
-      requests.push_back(*step.witness->request);
-    if (step.witness && step.witness->seen)
-      remembered = step.witness->seen->record;
-    if (step.witness && step.witness->is_alone)
-      shows_one_disk = *step.witness->is_alone;
-  }
-
-  void serve(const witness_request& request) {
-    const auto expected =
-      request.expected ? std::optional{encode(*request.expected)} : std::nullopt;
-    const bool swaps = request.next && expected == value;
-    if (swaps) {
-      version = value ? version + 1 : 1;
-      value = encode(*request.next);
-    }
-    if (!request.next || responds_to_writes)
-      take(core.on(witness_response{request.id, {}, 9, swaps, value, 3, version, position}));
-  }
-
-  void run(int ticks) {
-    const auto& state = core.state();
-    for (int i = 0; i < ticks && !next_role; ++i) {
-      take(core.on(persisted{state.batch(), state.log().last()}));
-      take(
-        core.on(applied{.upto = {state.term(), state.delivered_index()}, .feature_level = level}));
-      const auto match = std::min(peer_match, state.log().last().index);
-      if (is_peer_up) {
-        take(core.on(append_reply{state.term(), second, true, match}));
-        take(core.on(apply_progress_v1{.from = second, .applied = std::min(match, peer_applied)}));
-      }
-      for (const auto& request : std::exchange(requests, {}))
-        if (is_witness_up)
-          serve(request);
-      take(core.on(tick{}));
-    }
-  }
-
-  bool commits_within(int ticks) {
-    take(core.on(propose{{{.counter = 1}}}));
-    const auto index = core.state().log().last().index;
-    run(ticks);
-    return !next_role && core.state().commit_index() >= index;
-  }
-
-  witness_state state() const {
-    return core.state().witness().state();
-  }
-
-  witness_record record() const {
-    return decode_witness_record(value.value_or("")).value_or(witness_record{});
-  }
-
-  std::optional<std::string> value;
-  std::uint64_t version;
-  std::uint32_t level;
-  witness_position position{2, 100};
-  Core core;
-  witness_record remembered;
-  bool shows_one_disk = false;
-  std::vector<witness_request> requests;
-  std::optional<raft_role> next_role;
-  bool is_peer_up = false;
-  bool is_witness_up = true;
-  bool responds_to_writes = true;
-  log_index peer_match{1000};
-  log_index peer_applied{1000};
-};
 
 TEST(witness, healthy_pair_commits_without_the_witness_and_never_writes_to_it) {
   for (const bool is_up : {true, false}) {
@@ -411,6 +305,113 @@ TEST(witness, third_voter_does_not_campaign_before_the_joint_configuration_ends)
   EXPECT_FALSE(replica({.id = us}, {.membership = joint}, 1).may_campaign());
   EXPECT_TRUE(replica({.id = second}, {.membership = joint}, 1).may_campaign());
   EXPECT_TRUE(replica({.id = us}, {.membership = leave_joint(joint)}, 1).may_campaign());
+}
+
+TEST(witness, candidate_wins_with_the_lock_when_its_peer_is_silent) {
+  paired<candidate_core> member{record_of(5, us)};
+  member.run(5);
+  EXPECT_EQ(member.next_role, raft_role::leader);
+}
+
+TEST(witness, member_takes_no_lock_while_its_peer_denies_it_the_vote) {
+  paired<pre_candidate_core> member;
+  for (int i = 0; i < 20; ++i) {
+    member.take(member.core.on(request_vote_reply{{2}, second, false, true}));
+    member.run(5);
+  }
+  EXPECT_EQ(member.record(), record_of(4));
+}
+
+TEST(witness, follower_counts_the_silence_of_its_peer_from_the_last_append) {
+  paired<follower_core> member;
+  member.run(5);
+  member.take(member.core.on(append_of(3, at(1, 1), {})));
+  member.run(2);
+  EXPECT_EQ(member.core.state().witness().ticks_without_contact(), 2U);
+}
+
+TEST(witness, leader_commits_and_reads_in_the_step_that_gives_it_the_lock) {
+  paired<leader_core> leader;
+  leader.take(leader.core.on(read_index_request{1}));
+  for (int i = 0; i < 30 && (leader.requests.empty() || !leader.requests.back().next); ++i)
+    leader.run(1);
+  const auto swap = leader.requests.at(0);
+  const auto step = leader.core.on(
+    witness_response{swap.id, {}, 9, true, encode(swap.next.value()), 3, 5, leader.position});
+  EXPECT_EQ(ids(step.committed), std::vector{at(2, 2)});
+  EXPECT_EQ(step.reads.size(), 1U);
+}
+
+TEST(witness, leader_that_steps_down_no_longer_counts_as_a_quorum) {
+  paired<leader_core> leader;
+  ASSERT_TRUE(leader.commits_within(15));
+  const auto step = leader.core.on(append_of(3, at(1, 1), {}));
+  EXPECT_FALSE(step.next_role->state.is_only_voter());
+}
+
+TEST(witness, leader_keeps_the_lock_until_its_peer_has_every_committed_entry) {
+  paired<leader_core> leader;
+  ASSERT_TRUE(leader.commits_within(15));
+  leader.is_peer_up = true;
+  leader.peer_match = {2};
+  for (std::uint64_t match = 3; match < 12; ++match) {
+    leader.commits_within(1);
+    if (leader.core.state().commit_index() > leader.peer_match) {
+      ASSERT_EQ(leader.record().holder, us);
+    }
+    leader.peer_match = {match};
+  }
+  leader.peer_match = {1000};
+  leader.run(5);
+  EXPECT_EQ(leader.record().holder, member_id{});
+}
+
+TEST(witness, each_member_of_a_pair_is_compared_with_the_store_of_the_other) {
+  paired<leader_core> leader;
+  leader.is_peer_up = true;
+  leader.peer_applied = {1};
+  ASSERT_TRUE(leader.commits_within(5));
+  log_index reference;
+  for (const auto& each : leader.messages)
+    if (const auto* request = std::get_if<apply_progress_v1>(&each.message))
+      reference = request->quorum_applied;
+  EXPECT_EQ(reference, log_index{3});
+  leader.take(leader.core.on(apply_progress_v1{.from = second, .applied = {3}}));
+  leader.take(leader.core.on(propose{{{.counter = 2}}}));
+  leader.take(leader.core.on(persisted{leader.core.state().batch(), at(2, 4)}));
+  leader.take(leader.core.on(append_reply{{2}, second, true, {4}}));
+  leader.take(leader.core.on(apply_progress_v1{.from = second, .applied = {4}}));
+  for (int i = 0; i < 20; ++i)
+    leader.core.on(store_sample{});
+  EXPECT_EQ(leader.core.state().health().verdict().cause, health_cause::apply_stalled);
+}
+
+TEST(witness, third_voter_gets_no_entry_before_the_peer_while_the_configuration_is_joint) {
+  auto joint = pair_members();
+  joint.outgoing = joint.members;
+  joint.members[third] = {};
+  paired<leader_core> leader{record_of(4), false, joint};
+  const auto entries_for_third = [&](const auto& message) {
+    std::size_t count = 0;
+    for (const auto& rpc : sent<append>(leader.core.on(message), third, false))
+      count += rpc.entries.size();
+    return count;
+  };
+  EXPECT_EQ(entries_for_third(append_reply{{2}, third, true, {1}}), 0U);
+  leader.core.on(append_reply{{2}, second, true, {2}});
+  EXPECT_EQ(entries_for_third(tick{}), 1U);
+}
+
+TEST(witness, caller_of_a_change_of_a_pair_gets_its_response_with_the_end_of_the_joint_phase) {
+  paired<leader_core> leader;
+  leader.is_peer_up = true;
+  leader.run(3);
+  const configuration_change removal{{{configuration_step::what::remove, second}}};
+  leader.take(leader.core.on(propose{{{77, entry_kind::configuration, encode(removal)}}}));
+  leader.run(3);
+  const auto& log = leader.core.state().log();
+  EXPECT_EQ(log.at({3}).origin.counter, 0U);
+  EXPECT_EQ(log.at({4}).origin.counter, 77U);
 }
 
 TEST(witness, record_format_2_is_stable) {

@@ -1,9 +1,12 @@
 // Maintenance.Snapshot: the parts in a row are a backup, told as etcd's protocol has it.
 #include "actors/read/read_core.hpp"
 #include "storage/engine/memory_engine.hpp"
+#include "storage/fs/temporary_directory.hpp"
+#include "storage/requests/backup_stream.hpp"
 #include "test/storage/backup_file.hpp"
 #include "test/support/hand_clock.hpp"
 
+#include <fstream>
 #include <gtest/gtest.h>
 
 namespace troupe::read {
@@ -154,6 +157,20 @@ TEST_F(backup_stream_test, more_backups_than_there_may_be_are_refused) {
   EXPECT_EQ(start({.stream = 99}).at(0).error, errc::too_many_requests);
   more({.stream = 1}, true);
   EXPECT_EQ(start({.stream = 99}).at(0).error, errc::none);
+}
+
+TEST(backup_stream_of_a_file, sends_the_content_in_parts_and_then_the_digest) {
+  const temporary_directory directory{std::filesystem::temp_directory_path(), "troupe-stream-"};
+  const auto path = directory.path() + "/file";
+  const std::string digest(backup::sha256_bytes, 'd');
+  std::ofstream{path} << "abcde" << digest;
+  backup_stream stream{std::make_shared<etcd::input_file>(path), 3, "3.6"};
+  std::vector<std::pair<std::string, std::uint64_t>> parts;
+  for (etcdserverpb::SnapshotResponse part; !stream.done() && parts.size() < 9; part.Clear()) {
+    stream.next(part);
+    parts.emplace_back(part.blob(), part.remaining_bytes());
+  }
+  EXPECT_EQ(parts, (decltype(parts){{"abc", 2}, {"de", 0}, {digest, 0}}));
 }
 
 } // namespace

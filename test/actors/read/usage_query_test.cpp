@@ -53,10 +53,37 @@ TEST(measure_usage, separates_history_from_compacted_versions_and_meters_each) {
   mvcc::scan_meter meter;
   const auth::range_set readable{std::vector{mvcc::key_range::with_prefix("k")}};
   const auto usage = measure_usage(engine.latest(), 3, readable, {}, meter);
-  EXPECT_EQ(usage.total().live_bytes(), 4);
-  EXPECT_EQ(usage.total().history_bytes(), 3);
+  EXPECT_EQ(usage.total().ShortDebugString(),
+            "keys: 1 live_bytes: 4 history_versions: 1 history_bytes: 3");
   EXPECT_EQ(usage.compacted_bytes(), 2);
   EXPECT_EQ(meter.keys, 3U);
+}
+
+TEST(measure_usage, pauses_between_keys_and_within_a_very_long_history) {
+  storage::memory_engine engine;
+  mvcc::store store{engine};
+  for (int i = 0; i < 1030; ++i)
+    store.begin()->put(i < 3 ? "a" : "b", "", {}, false);
+  store.commit({{1}, {1}});
+  std::vector<std::uint64_t> pauses;
+  mvcc::scan_meter meter{.pause_at = 1};
+  meter.pause = [&] {
+    pauses.push_back(meter.keys);
+    meter.pause_at = meter.work() + 1;
+  };
+  const auth::range_set readable{std::vector<mvcc::key_range>(1)};
+  EXPECT_EQ(measure_usage(engine.latest(), 0, readable, {}, meter).total().keys(), 2);
+  EXPECT_EQ(pauses, (std::vector<std::uint64_t>{3, 3 + 1024, 1030}));
+}
+
+TEST(database_usage, splits_the_files_by_what_they_hold) {
+  const storage::engine_sizes sizes{
+    .on_disk = 127, .unflushed = 1000, .on_disk_by_family = {1, 2, 4, 8, 16, 32, 64}};
+  EXPECT_EQ(database_usage(sizes, 5000).DebugString(),
+            test::parse<troupepb::DatabaseUsage>(
+              "quota_bytes: 5000 total_bytes: 1127 key_bytes: 1 event_bytes: 2 lease_bytes: 4 "
+              "v2_bytes: 64 other_bytes: 56 memtable_bytes: 1000")
+              .DebugString());
 }
 
 } // namespace

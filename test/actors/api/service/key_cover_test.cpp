@@ -1,4 +1,6 @@
 #include "storage/requests/key_cover.hpp"
+#include "storage/requests/kv_checks.hpp"
+#include "test/support/text_message.hpp"
 
 #include <gtest/gtest.h>
 #include <random>
@@ -75,6 +77,36 @@ TEST(key_cover, single_keys_cover_themselves_only) {
   EXPECT_TRUE(cover.meets({"a", "b", "c"}));
   EXPECT_FALSE(cover.meets({"a", "c"}));
   EXPECT_EQ(cover.size(), 1u);
+}
+
+TEST(key_cover, a_merge_keeps_the_single_keys_of_both_and_joins_ranges_that_touch) {
+  for (const bool is_larger : {false, true}) {
+    key_cover cover;
+    key_cover other;
+    cover.add("x");
+    other.add("y");
+    (is_larger ? cover : other).add("z");
+    cover.add_range("a", "b");
+    other.add_range("b", "c");
+    other.add_range("e", "e");
+    cover.merge(std::move(other));
+    EXPECT_EQ(cover.size(), 4U);
+    EXPECT_TRUE(cover.contains("x") && cover.contains("y") && cover.contains("z"));
+    EXPECT_FALSE(cover.meets({"c", "d", "e", "f", "g"}));
+  }
+}
+
+TEST(key_cover, writes_in_both_branches_of_a_nested_transaction_conflict_with_the_outer_ones) {
+  const std::string put = "{ request_put { key: 'k' } }";
+  const std::string others =
+    "{ request_put { key: 'other' } } success { request_put { key: 'x' } }";
+  for (const auto& write : {put, std::string{"{ request_delete_range { key: 'k' } }"}})
+    for (const auto& nested :
+         {"success " + write + " failure " + others, "success " + others + " failure " + write}) {
+      const auto request = test::parse<etcdserverpb::TxnRequest>("success { request_txn { " + nested
+                                                                 + " } } success " + put);
+      EXPECT_EQ(check(request, {}), errc::duplicate_key) << nested;
+    }
 }
 
 } // namespace
