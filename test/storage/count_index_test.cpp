@@ -223,10 +223,23 @@ TEST(count_index, a_bucket_whose_read_failed_is_read_again) {
 }
 
 TEST(count_index, a_restored_bucket_that_has_grown_is_split) {
-  world w{{.bucket_keys = 2}, 8};
-  w.index.restore({{"", 8, true}});
-  w.refine_all();
-  EXPECT_EQ(w.index.buckets(), 4U);
+  world w{{.bucket_keys = 2}, 12};
+  w.index.restore({{"", 12, true}});
+  w.refine_all(4);
+  EXPECT_EQ(w.index.buckets(), 6U);
+}
+
+TEST(count_index, too_many_restored_buckets_are_merged_across_chunks) {
+  world w{{.bucket_keys = 1, .max_buckets = 20}, 300};
+  std::vector<count_index::bucket> saved;
+  for (std::size_t i = 0; i < 300; ++i)
+    saved.push_back({i == 0 ? "" : key(i), 1, true});
+  w.index.restore(saved);
+  EXPECT_EQ(w.index.buckets(), 300U);
+  for (int i = 0; i < 3; ++i)
+    w.refine_all();
+  EXPECT_LE(w.index.buckets(), 20U);
+  EXPECT_EQ(w.check(all, 1), 0);
 }
 
 TEST(count_index, recalls_a_recent_count_for_the_rest_of_its_range_at_its_revision) {

@@ -40,6 +40,23 @@ TEST_F(raft_log_restart, keeps_the_salt_of_its_first_start) {
   EXPECT_EQ(reopen(log).entries, make_entries(1, 7));
 }
 
+TEST_F(raft_log_restart, reads_entries_from_the_middle_of_a_recovered_batch) {
+  const std::vector entries{make_entry(1, 1, "a"), make_entry(2, 2, "b"), make_entry(3, 3, "c")};
+  log->append(make_state(3), entries);
+  EXPECT_EQ(reopen(log).log->read({2}, {4}, 100), std::vector(entries.begin() + 1, entries.end()));
+}
+
+TEST_F(raft_log_restart, makes_the_files_that_it_finds_durable) {
+  append(3);
+  disk.fail_after(3); // the sync of the directory, after the next segment's header
+  EXPECT_EQ(code_of([&] { append(1); }), errc::io_error);
+  ASSERT_EQ(disk.failed_call(), sim::disk_call::sync_directory);
+  log = reopen(log).log;
+  append(1);
+  disk.crash({.kept_percent = 0});
+  EXPECT_EQ(reopen(log).entries, make_entries(1, 4));
+}
+
 TEST_F(raft_log_restart, counts_the_same_bytes_as_before) {
   append(7);
   EXPECT_EQ(log->bytes_since({2}), 7 * block_bytes) << "five batches and two headers";

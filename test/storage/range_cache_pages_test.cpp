@@ -153,6 +153,35 @@ TEST_F(range_cache_pages, the_memory_depends_on_the_content_and_not_on_the_way_t
   EXPECT_GT(empty, std::size_t{6000}) << "the logs count too";
 }
 
+TEST_F(range_cache_pages, a_scan_of_an_old_revision_keeps_its_start_if_it_does_not_fit) {
+  for (int i = 1000; i < 1600; ++i)
+    kv.begin()->put("m" + std::to_string(i), "", {}, false);
+  kv.commit({{1}, {1}});
+  const auto now = kv.revision();
+  range_cache larger{256 << 10, 64, now};
+  const range_scan::visitor show = [](const key_value_view&) { return true; };
+  for (const auto at : {now, now - 1})
+    range_scan{engine.latest(), larger, at, scan_fields::key, show, nullptr}.run(all);
+  range_cache::part part;
+  larger.history(now - 1)->find(all, now - 1, part);
+  EXPECT_EQ(part.state, range_cache::part::cached);
+}
+
+TEST_F(range_cache_pages, the_values_of_split_and_merged_pages_are_evicted_too) {
+  for (int i = 0; i < 3; ++i)
+    scan(all);
+  put("m");
+  erase({"e", "i"});
+  ASSERT_EQ(layout(), "[ABCD][IJ][KLm]");
+  for (int i = 0; i < 40; ++i) {
+    const auto key = "~" + std::to_string(i);
+    put(key, 3000);
+    for (int again = 0; again < 3; ++again)
+      scan({key, key + '~'});
+  }
+  EXPECT_EQ(layout(), "[abcd][ij][klm]");
+}
+
 TEST(range_cache_limits, a_load_must_be_worth_the_replay_of_the_changes_since_its_revision) {
   range_cache cache{16 << 20, 4, 1};
   range_cache::part part;

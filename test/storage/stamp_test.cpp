@@ -140,6 +140,7 @@ TEST_F(stamped_store, the_log_continues_inside_a_large_revision) {
     for (int i = 0; i < keys; ++i)
       txn->put(std::to_string(i) + std::string(1000, 'k'), "", {}, false);
   }
+  store.compact(2);
   commit();
   troupepb::LogRequest request;
   request.set_range_end("\0"s);
@@ -150,7 +151,7 @@ TEST_F(stamped_store, the_log_continues_inside_a_large_revision) {
     ASSERT_EQ(page.entries_size(), 1);
     EXPECT_EQ(page.entries(0).author().name(), "alice");
     EXPECT_LT(page.entries(0).changes_size(), keys / 2);
-    changes += page.entries(0).changes_size();
+    ASSERT_LE(changes += page.entries(0).changes_size(), keys);
     request.set_start_revision(page.next_revision());
     request.set_skip(page.next_skip());
   }
@@ -193,6 +194,24 @@ TEST_F(stamped_store, the_log_shows_readable_keys_in_its_range_and_authors_only_
   EXPECT_EQ(meter.keys, 8U);
   request.set_start_revision(6);
   EXPECT_EQ(read::read_change_log(*store.pin(), readable, true, request, meter).entries_size(), 0);
+}
+
+TEST_F(stamped_store, a_change_may_be_up_to_a_minute_in_the_future) {
+  write({second, 160 * second});
+  EXPECT_EQ(at(50 * second), "2");
+  write({(160 * second) + 1});
+  EXPECT_THAT(at(160 * second), HasSubstr("a clock was wrong"));
+}
+
+TEST_F(stamped_store, authors_count_toward_the_size_of_a_page) {
+  store.set_stamp(encode_stamp(start, {}, std::string(stamp::max_name_bytes, 'n')));
+  for (int i = 0; i < 4100; ++i)
+    store.begin()->put("k", "", {}, false);
+  commit();
+  troupepb::LogRequest request;
+  request.set_key("k");
+  const auth::range_set all{std::vector<mvcc::key_range>(1)};
+  EXPECT_NE(read::read_change_log(*store.pin(), all, true, request, meter).next_revision(), 0);
 }
 
 } // namespace

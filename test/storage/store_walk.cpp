@@ -212,7 +212,13 @@ private:
     working_.records = std::make_shared<plain_records>(records);
     const auto keys = range();
     std::erase_if(records, [&](const auto& record) { return !keys.contains(record.first); });
-    require(records_of(family::auth, keys) == records);
+    const auto first = store_->seek(family::auth, keys.begin, keys.end.value_or("\xff\xff"));
+    require(first ? keys.contains(*first) && (records.empty() || *first <= records.begin()->first)
+                  : records.empty());
+    const auto limit = 1 + pick(20);
+    while (records.size() > limit)
+      records.erase(std::prev(records.end()));
+    require(records_of(family::auth, keys, limit) == records);
   }
 
   void compact() {
@@ -337,11 +343,12 @@ private:
       require(!keys.contains(change.kv.key) || changes.next(change.at.main) == change.at.main);
   }
 
-  plain_records records_of(family where, const key_range& keys) const {
+  plain_records records_of(family where, const key_range& keys,
+                           std::size_t limit = SIZE_MAX) const {
     plain_records found;
     store_->visit(where, keys.begin, keys.end, [&](std::string_view name, std::string_view bytes) {
-      found.emplace(name, bytes);
-      return true;
+      require(found.emplace(name, bytes).second, "a record is shown twice");
+      return found.size() < limit;
     });
     return found;
   }

@@ -101,6 +101,13 @@ TEST_F(txn_measure_test, a_delete_whose_previous_values_cannot_fit_builds_none) 
   EXPECT_TRUE(response.prev_kvs().empty() && room.empty());
 }
 
+TEST_F(txn_measure_test, a_delete_of_a_single_key_counts_toward_the_limit_of_deletions) {
+  const auto request = test::parse<etcdserverpb::DeleteRangeRequest>("key: 'a'");
+  etcdserverpb::DeleteRangeResponse response;
+  read::answer_room room;
+  EXPECT_EQ(apply(*store.begin(), request, response, room, 0), errc::request_too_large);
+}
+
 TEST_F(txn_measure_test, a_comparison_fails_if_its_revision_is_removed_under_it) {
   const auto view = store.snapshot();
   engine.raise_floor(5);

@@ -149,8 +149,8 @@ TEST(carrier, of_the_answers_that_wait_for_a_disk_that_hangs_the_newest_stands_f
   answer(7, 1);
   answer(5, 2);
   answer(4, 3, false);
-  answer(7, 4);
   answer(7, 5);
+  answer(7, 4);
   carry.carry_out(step_of(1, 3, 3), done);
   EXPECT_THAT(done.sent,
               ElementsAre(append_reply{{1}, us, true, {7}, 2}, append_reply{{1}, us, false, {4}, 3},

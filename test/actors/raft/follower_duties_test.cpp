@@ -223,6 +223,15 @@ TEST(follower_duties, announces_the_earlier_configuration_when_a_change_is_overw
   EXPECT_EQ(member.core.state().witness().peer(), third);
 }
 
+TEST(follower_duties, forgets_its_transfers_to_a_leader_that_lasts) {
+  auto state = make_replica({.term = 1, .limits = {.transfer_wait_ticks = 2}});
+  state.backoff().on_transfer(second);
+  state.follow(second);
+  for (int ticks = 0; ticks < 20; ++ticks)
+    state.on_tick();
+  EXPECT_EQ(state.backoff().wait_for(second, false), 2U);
+}
+
 TEST(campaign, asks_again_on_a_new_link_unless_it_has_that_vote) {
   pre_candidate_core core{make_replica({.voters = {us, second, third, fourth, fifth}})};
   core.start();

@@ -342,6 +342,7 @@ TEST_F(health_monitors, a_member_that_stopped_serving_must_get_within_a_second_t
     run_for(5s);
     (third.*slow).takes = 1400ms;
     run_for(10s, [&] { ASSERT_FALSE(third.monitor.verdict().serving); });
+    EXPECT_EQ(third.monitor.verdict().cause == health_cause::log_stalled, slow == &monitored::log);
     (third.*slow).takes = 0ms;
     run_for(1s);
     EXPECT_TRUE(third.monitor.verdict().serving);

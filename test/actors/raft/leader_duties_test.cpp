@@ -149,13 +149,14 @@ TEST(leader_duties, stays_with_fsyncs_that_each_take_less_than_two_timeouts) {
 }
 
 TEST(leader_duties, stays_without_responses_only_if_a_quorum_waits_for_its_logs) {
-  for (const int waiting : {1, 2}) {
-    driven_leader leader{members_of({us, second, third, fourth, fifth})};
-    leader.peers[second].waits_for_log = leader.peers[third].waits_for_log = true;
-    leader.peers[third].is_up = waiting == 2;
-    leader.peers[fourth].is_up = leader.peers[fifth].is_up = false;
-    EXPECT_EQ(leader.run(30), waiting == 2);
-  }
+  for (const bool is_up : {false, true})
+    for (const bool waits : {false, true}) {
+      driven_leader leader{members_of({us, second, third, fourth})};
+      leader.peers[second].waits_for_log = true;
+      leader.peers[third] = {.is_up = is_up, .waits_for_log = waits};
+      leader.peers[fourth].is_up = false;
+      EXPECT_EQ(leader.run(30), is_up);
+    }
 }
 
 TEST(leader_duties, stays_with_a_hung_log_only_if_the_others_have_no_quorum_of_working_logs) {
@@ -234,7 +235,7 @@ TEST(leader_duties, lone_voter_keeps_the_pace_of_a_coming_voter_only_while_that_
 }
 
 TEST(leader_duties, sends_every_change_of_the_configuration_at_once) {
-  driven_leader leader{with_priorities(3, 2, 1)};
+  driven_leader leader{with_priorities(3, 2, 1), {.heartbeat_ticks = 9}};
   EXPECT_EQ(entries_sent(leader.change({what::add_coming_voter, fourth, {"u"}}), second), 1U);
   leader.run(2);
   leader.core.on(append_reply{{2}, fourth, true, {2}});
@@ -255,6 +256,25 @@ TEST(leader_duties, promotes_no_voter_while_another_change_is_under_way) {
   leader.peers[us].applied = {1000};
   leader.run(2);
   EXPECT_TRUE(leader.core.state().membership().what.is_voter(fourth));
+}
+
+TEST(leader_duties, sends_a_waiting_change_as_soon_as_the_one_before_is_applied) {
+  driven_leader leader;
+  leader.peers[us].applied = {1};
+  for (const auto* url : {"a", "b"})
+    leader.change({what::update_urls, third, {url}});
+  leader.run(2);
+  EXPECT_EQ(entries_sent(leader.core.on(applied{.upto = at(2, 2)}), second), 1U);
+}
+
+TEST(leader_duties, each_heartbeat_asks_for_a_new_promise) {
+  leading leader{{.term = 1, .limits = {.promised = 900ms}}};
+  leader.core.at(time_point{});
+  const auto round = [&] {
+    return sent<append>(leader.core.on(tick{}), second, false).at(0).read_round;
+  };
+  const auto first = round();
+  EXPECT_GT(round(), first);
 }
 
 TEST(leader_duties, reports_a_change_that_it_rejects) {

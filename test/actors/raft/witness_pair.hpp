@@ -26,11 +26,14 @@ inline configuration pair_members() {
 /// One member of a pair, whose disk, store and witness respond within the tick.
 template <class Core>
 struct paired {
-  explicit paired(const witness_record& stored = record_of(4), bool lacks_state = false,
+  explicit paired(const witness_record& stored = record_of(4), const core_config& config = {},
                   const configuration& members = pair_members())
       : value{encode(stored)}, version{stored.generation},
         level{stored.is_bound() ? bound_witness_feature_level : topology_feature_level},
-        core{replica{{.id = us, .lacks_state = lacks_state, .has_witness = true},
+        core{replica{{.id = us,
+                      .pre_vote = config.pre_vote,
+                      .lacks_state = config.lacks_state,
+                      .has_witness = true},
                      {.hard = {.term = {2}, .voted_for = us},
                       .entries = log_of({1}),
                       .applied = at(1, 1),

@@ -185,7 +185,7 @@ TEST(witness, restarted_holder_needs_a_confirmed_write) {
 }
 
 TEST(witness, quarantined_member_leaves_the_lock_to_its_peer) {
-  paired<pre_candidate_core> member{record_of(4), true};
+  paired<pre_candidate_core> member{record_of(4), {.lacks_state = true}};
   member.run(200);
   EXPECT_EQ(member.value, encode(record_of(4)));
 }
@@ -229,7 +229,9 @@ TEST(witness, member_takes_no_lock_if_its_log_ends_before_the_stored_index) {
 TEST(witness, leader_stores_the_commit_index_once_after_its_election_and_after_a_reconnection) {
   paired<leader_core> leader{bound(record_of(4), 1)};
   leader.is_peer_up = true;
-  leader.run(30);
+  leader.run(10);
+  EXPECT_EQ(leader.record(), bound(record_of(4), 1)) << "a planned stop may need the lock first";
+  leader.run(20);
   ASSERT_TRUE(leader.commits_within(100));
   EXPECT_EQ(leader.record(), bound(record_of(5), 2));
   leader.take(leader.core.on(link_found{second}));
@@ -265,7 +267,7 @@ TEST(witness, forced_member_voids_the_old_record_but_not_a_later_one) {
   for (const auto epoch : {at(1, 1), at(1, 2)}) {
     auto old = record_of(5, second);
     old.epoch = epoch;
-    paired<leader_core> leader{old, false, with_bootstrap_id(members_of({us}), old.bootstrap)};
+    paired<leader_core> leader{old, {}, with_bootstrap_id(members_of({us}), old.bootstrap)};
     leader.is_witness_up = false;
     leader.run(200);
     leader.is_witness_up = true;
@@ -278,7 +280,7 @@ TEST(witness, forced_member_voids_the_old_record_but_not_a_later_one) {
 TEST(witness, single_voter_survives_the_loss_of_a_member_that_it_has_just_promoted) {
   auto members = with_bootstrap_id(members_of({us, second}), make_bootstrap_id(7));
   members.members[second].is_learner = members.members[second].awaits_vote = true;
-  paired<leader_core> leader{bound(record_of(4), 1), false, members};
+  paired<leader_core> leader{bound(record_of(4), 1), {}, members};
   leader.run(5);
   EXPECT_TRUE(leader.shows_one_disk);
   leader.is_peer_up = true;
@@ -314,12 +316,29 @@ TEST(witness, candidate_wins_with_the_lock_when_its_peer_is_silent) {
 }
 
 TEST(witness, member_takes_no_lock_while_its_peer_denies_it_the_vote) {
-  paired<pre_candidate_core> member;
-  for (int i = 0; i < 20; ++i) {
-    member.take(member.core.on(request_vote_reply{{2}, second, false, true}));
-    member.run(5);
+  const auto check = [](auto member) {
+    for (int i = 0; i < 20; ++i) {
+      member.take(member.core.on(request_vote_reply{{2}, second, false, true}));
+      member.run(5);
+    }
+    EXPECT_EQ(member.record(), record_of(4));
+    member.run(15);
+    EXPECT_EQ(member.record(), record_of(5, us));
+  };
+  check(paired<pre_candidate_core>{});
+  check(paired<candidate_core>{record_of(4), {.pre_vote = false}});
+}
+
+TEST(witness, member_of_a_pair_is_not_cut_off_by_a_lost_link_unless_it_stops) {
+  for (const bool stops : {false, true}) {
+    auto state = replica{{.id = us, .has_witness = true}, {.membership = pair_members()}, 1};
+    state.health().on_link(second, false);
+    state.set_stop(stops ? stop_phase::confirmed : stop_phase::running);
+    follower_core core{std::move(state)};
+    for (int ticks = 0; ticks < 10; ++ticks)
+      core.on(store_sample{});
+    EXPECT_EQ(core.status().is_cut_off, stops);
   }
-  EXPECT_EQ(member.record(), record_of(4));
 }
 
 TEST(witness, follower_counts_the_silence_of_its_peer_from_the_last_append) {
@@ -390,7 +409,7 @@ TEST(witness, third_voter_gets_no_entry_before_the_peer_while_the_configuration_
   auto joint = pair_members();
   joint.outgoing = joint.members;
   joint.members[third] = {};
-  paired<leader_core> leader{record_of(4), false, joint};
+  paired<leader_core> leader{record_of(4), {}, joint};
   const auto entries_for_third = [&](const auto& message) {
     std::size_t count = 0;
     for (const auto& rpc : sent<append>(leader.core.on(message), third, false))
