@@ -232,6 +232,7 @@ TEST_F(change_feed, keeps_more_records_for_an_active_client_and_each_only_once) 
 TEST_F(change_feed, replays_the_stamp_of_a_revision_and_a_raised_feature_level) {
   follow();
   source.raise_feature_level(8);
+  source.put(family::member, "not replayed", "");
   commit();
   follow();
   source.set_stamp("stamp");

@@ -66,6 +66,7 @@ TEST_F(raft_log_restart, counts_the_same_bytes_as_before) {
 TEST_F(raft_log_restart, a_segment_header_needs_no_closing_record) {
   append(3);
   log->close_batch();
+  EXPECT_EQ(files().size(), 2U);
   for (int starts = 0; starts < 2; ++starts, log = reopen(log).log) {
     const auto calls = disk.calls();
     log->close_batch();
@@ -157,9 +158,22 @@ TEST_F(raft_log_restart, the_next_segment_replaces_the_hard_state_of_a_skipped_b
   log->append(std::nullopt, make_entries(2, 1));
   log->append(std::nullopt, make_entries(3, 1));
   disk.corrupt(path_of(1), (2 * block_bytes) + 100, 1);
+  lost_tail lost;
+  options.accept = [&](const raft_log_index&, const lost_tail& tail) { lost = tail; };
   const auto found = reopen(log);
   EXPECT_EQ(found.entries, make_entries(1, 3));
   EXPECT_EQ(found.state, make_state(2, 5));
+  EXPECT_EQ(lost.state, found.state);
+}
+
+TEST_F(raft_log_restart, a_closing_record_behind_a_cut_file_holds_no_vote) {
+  append(1);
+  log->close_batch();
+  disk.set_contents(path_of(1), disk.contents(path_of(1)).substr(0, (2 * block_bytes) + 100));
+  options.accept = [&](const raft_log_index&, const lost_tail& lost) {
+    EXPECT_EQ(lost.state, make_state(1));
+  };
+  EXPECT_TRUE(reopen(log).torn_tail);
 }
 
 TEST_F(raft_log_restart, a_torn_closing_record_costs_no_vote) {
@@ -194,7 +208,8 @@ TEST_F(raft_log_restart, writes_zeros_behind_a_batch_and_restores_them) {
   EXPECT_TRUE(disk.contents(path_of(1)) == written);
 }
 
-TEST_F(raft_log_restart, a_segment_names_the_version_that_wrote_it) {
+TEST_F(raft_log_restart, a_segment_names_its_format_and_the_version_that_wrote_it) {
+  EXPECT_EQ(disk.contents(path_of(1)).substr(0, 12), std::string("troupelg\1\0\0\0", 12));
   EXPECT_THAT(disk.contents(path_of(1)).substr(12, 16).c_str(),
               testing::MatchesRegex("[0-9]+\\.[0-9]+\\.[0-9]+"));
 }
@@ -218,6 +233,7 @@ TEST_F(raft_log_restart, a_failed_log_refuses_even_an_empty_append) {
   disk.fail_after(0);
   EXPECT_EQ(code_of([&] { append(1); }), errc::io_error);
   EXPECT_EQ(code_of([&] { log->append(std::nullopt, {}); }), errc::io_error);
+  EXPECT_EQ(code_of([&] { log->close_batch(); }), errc::io_error);
 }
 
 } // namespace troupe::storage::restart_tests

@@ -175,7 +175,7 @@ TEST_F(stamped_store, a_search_pauses_between_events_and_names_the_first_later_r
 }
 
 TEST_F(stamped_store, the_log_shows_readable_keys_in_its_range_and_authors_only_if_allowed) {
-  store.set_stamp(encode_stamp(start, {}, "alice", "10.0.0.7:1"));
+  store.set_stamp(encode_stamp(start, stamp::cause::expiry, "alice", "10.0.0.7:1"));
   for (const auto* key : {"a", "b", "c", "b", "b"})
     store.begin()->put(key, "v", {}, false);
   commit();
@@ -188,6 +188,10 @@ TEST_F(stamped_store, the_log_shows_readable_keys_in_its_range_and_authors_only_
     const auto page = read::read_change_log(*store.pin(), readable, allowed, request, meter);
     ASSERT_EQ(page.entries_size(), 2);
     EXPECT_EQ(page.entries(1).revision(), 5);
+    EXPECT_EQ(page.entries(1).changes(0).key(), "b");
+    EXPECT_EQ(page.entries(1).changes(0).type(), troupepb::LogChange::UPDATE);
+    EXPECT_EQ(page.entries(1).author().cause(), troupepb::Author::LEASE_EXPIRED);
+    EXPECT_EQ(page.compact_revision(), -1);
     EXPECT_EQ(page.entries(1).author().address(), allowed ? "10.0.0.7" : "");
     EXPECT_EQ(page.shows_authors(), allowed);
   }

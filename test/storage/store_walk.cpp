@@ -288,7 +288,7 @@ private:
   void check_cached(const snapshot& view, const expected_state& state, bool is_fresh) {
     const auto name = key();
     const auto at = revision_in(state);
-    std::optional<key_value> found;
+    std::optional found{key_value{}};
     if (const auto result = view.get_cached(name, at, pick(8000), found);
         result && check_result(*result, at, state, is_fresh))
       check_key(found, name, at);
@@ -298,7 +298,7 @@ private:
                    bool keys_only = false) {
     const auto name = key();
     const auto at = revision_in(state);
-    if (std::optional<key_value> found;
+    if (std::optional found{key_value{}};
         check_result(view.get(name, at, found), at, state, is_fresh))
       check_key(found, name, at);
     const auto keys = range();

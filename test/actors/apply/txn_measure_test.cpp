@@ -73,7 +73,8 @@ TEST_F(txn_measure_test, a_range_counts_earlier_puts_only_if_it_is_sure_to_retur
 
 TEST_F(txn_measure_test, a_delete_counts_each_previous_value_once) {
   EXPECT_EQ(bytes_of(erase), 1100U);
-  EXPECT_EQ(bytes_of("success { request_txn { " + erase + "} } " + erase), 1100U);
+  EXPECT_EQ(bytes_of("success { request_txn { " + erase + "} }"), 1100U);
+  EXPECT_EQ(bytes_of(erase + erase), 1100U);
   EXPECT_EQ(bytes_of("success { request_delete_range { key: 'b' } } " + range("")), 1010U);
 }
 
@@ -106,6 +107,22 @@ TEST_F(txn_measure_test, a_delete_of_a_single_key_counts_toward_the_limit_of_del
   etcdserverpb::DeleteRangeResponse response;
   read::answer_room room;
   EXPECT_EQ(apply(*store.begin(), request, response, room, 0), errc::request_too_large);
+}
+
+TEST_F(txn_measure_test, a_range_without_room_fails_a_read_but_not_a_write) {
+  struct : state_view {
+    bool lease_exists(lease_id /*lease*/) const override {
+      return true;
+    }
+  } const state;
+  etcdserverpb::TxnResponse response;
+  read::answer_room room{500};
+  EXPECT_EQ(evaluate(*store.snapshot(), test::parse<TxnRequest>(range("")), response, room),
+            errc::message_too_large);
+  room = read::answer_room{500};
+  auto request = test::parse<TxnRequest>(range("sort_order: DESCEND limit: 1") + put);
+  EXPECT_EQ(apply(*store.begin(), request, response, state, room, 10), errc::none);
+  EXPECT_EQ(store.revision(), 5);
 }
 
 TEST_F(txn_measure_test, a_comparison_fails_if_its_revision_is_removed_under_it) {

@@ -232,6 +232,36 @@ TEST(follower_duties, forgets_its_transfers_to_a_leader_that_lasts) {
   EXPECT_EQ(state.backoff().wait_for(second, false), 2U);
 }
 
+TEST(follower_duties, a_vote_restarts_its_election_timer) {
+  follower_core core{make_replica({.term = 1})};
+  for (int round = 0; round < 5; ++round) {
+    core.on(vote_request(1, {}));
+    for (int ticks = 0; ticks < 9; ++ticks)
+      ASSERT_FALSE(core.on(tick{}).next_role);
+  }
+}
+
+TEST(follower_duties, learns_from_the_leaders_request_that_it_lags) {
+  led member;
+  member.core.on(apply_progress_v1{.from = second, .is_request = true, .quorum_applied = {1000}});
+  for (int ticks = 0; ticks < 40; ++ticks)
+    member.core.on(store_sample{});
+  EXPECT_EQ(member.core.state().health().verdict().cause, health_cause::lagging);
+}
+
+TEST(follower_duties, is_not_cut_off_right_after_it_loses_a_long_standing_leader) {
+  led member;
+  for (int ticks = 0; ticks < 40; ++ticks)
+    member.core.on(store_sample{});
+  member.core.on(link_lost{second});
+  EXPECT_FALSE(member.core.status().is_cut_off);
+}
+
+TEST(follower_duties, a_transfer_frees_it_from_its_promise) {
+  led member{{.limits = {.promised = std::chrono::milliseconds{900}}}};
+  EXPECT_EQ(member.core.on(timeout_now{{1}, second}).next_role->state.bound_ticks(), 0U);
+}
+
 TEST(campaign, asks_again_on_a_new_link_unless_it_has_that_vote) {
   pre_candidate_core core{make_replica({.voters = {us, second, third, fourth, fifth}})};
   core.start();

@@ -277,6 +277,27 @@ TEST(leader_duties, each_heartbeat_asks_for_a_new_promise) {
   EXPECT_GT(round(), first);
 }
 
+TEST(leader_duties, gives_a_new_voter_an_election_timeout_to_respond) {
+  driven_leader leader{members_of({us})};
+  leader.run(50);
+  leader.change({what::add_voter, second, {"u"}});
+  EXPECT_TRUE(leader.run(9));
+  EXPECT_FALSE(leader.run(1));
+}
+
+TEST(leader_duties, begins_a_waiting_change_when_a_transfer_has_expired) {
+  driven_leader leader;
+  leader.peers[us].applied = {1};
+  for (const auto* url : {"a", "b"})
+    leader.change({what::update_urls, third, {url}});
+  leader.run(1);
+  leader.core.on(transfer_leadership{1, second});
+  leader.core.on(applied{.upto = at(2, 2)});
+  for (int ticks = 0; ticks < 10; ++ticks, leader.core.on(tick{}))
+    leader.core.on(append_reply{{2}, second, true, {2}});
+  EXPECT_EQ(leader.core.state().log().last(), at(2, 3));
+}
+
 TEST(leader_duties, reports_a_change_that_it_rejects) {
   const auto step = driven_leader{}.change({what::remove, fifth});
   EXPECT_EQ(step.rejected_changes.at(0).step.id, fifth);

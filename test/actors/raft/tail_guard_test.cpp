@@ -130,5 +130,17 @@ TEST(tail_guard, an_intact_member_announces_no_torn_tail) {
   EXPECT_TRUE(core.on(store_sample{}).to_send_now.empty());
 }
 
+TEST(tail_guard, after_a_power_cut_the_longest_log_of_a_running_quorum_is_required) {
+  tail_guard guard{at(1, 5), false};
+  guard.on({.candidate = second, .last = at(1, 3), .pre = true, .transfer = true});
+  for (const bool has_quorum : {false, true}) {
+    const auto voters =
+      has_quorum ? std::vector{us, second, third} : std::vector{us, second, third, fourth};
+    for (int ticks = 0; ticks < 50; ++ticks)
+      guard.on_leaderless_tick(us, {.incoming = voters}, false, 10);
+    EXPECT_EQ(guard.required(at(1, 1)), has_quorum ? at(1, 3) : at(1, 5));
+  }
+}
+
 } // namespace
 } // namespace troupe::raft

@@ -156,6 +156,18 @@ TEST_F(witness_lock_test, refresh_reads_only_a_record_that_the_peer_held) {
   }
 }
 
+TEST_F(witness_lock_test, a_release_ends_acting_alone_at_once_and_waits_for_the_next_tick) {
+  take_lock();
+  lock.release({5});
+  EXPECT_FALSE(lock.is_alone() || lock.is_writing());
+}
+
+TEST(witness_lock, a_single_voter_is_on_one_disk_only_while_it_awaits_a_second) {
+  witness_lock lock{us, 10, std::nullopt};
+  lock.configure(members_of({us}, {second}));
+  EXPECT_EQ(lock.take_output()->is_alone, std::nullopt);
+}
+
 TEST_F(witness_lock_test, loses_the_lock_when_the_record_changes) {
   take_lock();
   ticks_to_request();

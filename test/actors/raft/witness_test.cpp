@@ -361,6 +361,24 @@ TEST(witness, leader_commits_and_reads_in_the_step_that_gives_it_the_lock) {
   EXPECT_EQ(step.reads.size(), 1U);
 }
 
+TEST(witness, leader_counts_the_silence_of_its_peer_from_the_last_response) {
+  paired<leader_core> leader;
+  leader.is_peer_up = true;
+  leader.run(20);
+  EXPECT_EQ(leader.core.state().witness().ticks_without_contact(), 1U);
+}
+
+TEST(witness, leader_waits_for_a_peer_that_keeps_up_again_although_it_still_has_the_lock) {
+  paired<leader_core> leader;
+  ASSERT_TRUE(leader.commits_within(15));
+  leader.is_peer_up = true;
+  for (int i = 0; i < 4; ++i) {
+    leader.peer_match = leader.core.state().commit_index() - 1;
+    leader.commits_within(1);
+  }
+  EXPECT_FALSE(leader.core.state().witness().is_alone());
+}
+
 TEST(witness, leader_that_steps_down_no_longer_counts_as_a_quorum) {
   paired<leader_core> leader;
   ASSERT_TRUE(leader.commits_within(15));

@@ -148,5 +148,11 @@ TEST(request_parser, transactions_nest_as_deep_as_their_operations_allow) {
   EXPECT_EQ(parse(received, nested(10'000)).error, errc::too_many_ops);
 }
 
+TEST(request_parser, checks_the_fields_after_a_nested_message) {
+  const auto empty_compare = tag(1, 2) + varint(0);
+  EXPECT_EQ(fault<TxnRequest>(empty_compare + tag(2, 0) + varint(1)),
+            "proto: wrong wireType = 0 for field Success");
+}
+
 } // namespace
 } // namespace troupe::service
