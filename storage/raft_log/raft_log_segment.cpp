@@ -139,9 +139,8 @@ std::optional<stored_batch> read_batch(const file& from, std::uint64_t offset,
 
 log_segment::log_segment(std::string path, std::unique_ptr<file> storage, segment_number number,
                          const segment_description& description)
-    : path_(std::move(path)), storage_(std::move(storage)),
-      number_(number), stamp_{description.cluster, description.member,
-                              record_seed(number, description.salt)},
+    : path_(std::move(path)), storage_(std::move(storage)), number_(number),
+      stamp_{description.cluster, description.member, record_seed(number, description.salt)},
       base_(description.before), filled_(storage_->size() / block_bytes * block_bytes) {}
 
 void log_segment::write_batch(std::span<const std::byte> blocks) {
@@ -162,8 +161,6 @@ void log_segment::rewrite(std::uint64_t begin, std::uint64_t used_bytes) {
 
 void log_segment::fill_ahead(std::uint64_t step_bytes, std::uint64_t segment_bytes) {
   auto step_end = std::min(segment_bytes, filled_ + step_bytes);
-  if (!needs_filling(step_bytes, segment_bytes))
-    return;
   while (filled_ < step_end) {
     auto part = std::span{zeros}.first(std::min<std::uint64_t>(zeros_bytes, step_end - filled_));
     storage_->write_durable(filled_, part);

@@ -91,10 +91,10 @@ public:
   void write_batch(std::span<const std::byte> blocks);
 
   /// Writes zeros behind what is written, so that later batches overwrite instead of growing the
-  /// file (DESIGN 4): one step, and only if less than a step is left ahead.
+  /// file (DESIGN 4): one step. @pre needs_filling().
   void fill_ahead(std::uint64_t step_bytes, std::uint64_t segment_bytes);
 
-  /// Whether `fill_ahead` would write.
+  /// Whether less than a step is left ahead.
   bool needs_filling(std::uint64_t step_bytes, std::uint64_t segment_bytes) const {
     return filled_ < end_ + step_bytes && filled_ < segment_bytes;
   }

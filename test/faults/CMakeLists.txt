@@ -1,4 +1,4 @@
-troupe_test_program(check_history SOURCES check_history.cpp LINKS troupe_sim)
+troupe_test_program(check_history SOURCES check_history.cpp LINKS history_reader)
 set(checker --checker $<TARGET_FILE:check_history>)
 
 # These run against etcd to test the checker itself.

@@ -1,8 +1,10 @@
-// check_history FILE [EARLY LATE]: judges a recorded history, whose form actors/sim/checks/history.hpp
-// has. EARLY (a part of a TTL) and LATE (seconds) are those of lease_bounds; without them no lease
-// is too late. Exit status: 0 all promises kept, 1 one was broken, 2 undecided or not readable.
+// check_history FILE [EARLY LATE]: judges a recorded history, whose form
+// actors/sim/checks/history.hpp has. EARLY (a part of a TTL) and LATE (seconds) are those of
+// lease_bounds; without them no lease is too late. Exit status: 0 all promises kept, 1 one was
+// broken, 2 undecided or not readable.
 #include "actors/sim/checks/lease_check.hpp"
 #include "actors/sim/checks/linearizability.hpp"
+#include "test/support/history_reader.hpp"
 
 #include <algorithm>
 #include <cstdlib>

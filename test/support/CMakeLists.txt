@@ -14,3 +14,7 @@ target_precompile_headers(actor_test_headers PRIVATE <caf/all.hpp> <caf/schedule
 add_library(kv_fixture STATIC kv_fixture.cpp)
 troupe_test_code(kv_fixture)
 target_link_libraries(kv_fixture PUBLIC troupe_storage GTest::gtest)
+
+add_library(history_reader STATIC history_reader.cpp)
+target_compile_options(history_reader PRIVATE ${TROUPE_WARNINGS})
+target_link_libraries(history_reader PUBLIC troupe_sim)

@@ -105,7 +105,6 @@ output candidate_core::campaign() {
   own_vote_batch_ = state_.batch();
   votes_.clear();
   answered_ = {state_.id()};
-  hurries_ = false;
   waited_ = 0;
   election_timeout_ = state_.draw_election_timeout();
   output step;

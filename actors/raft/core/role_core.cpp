@@ -95,10 +95,6 @@ output role_core::on(const link_lost&) {
   return finish({});
 }
 
-output role_core::on(const link_found&) {
-  return finish({});
-}
-
 output role_core::on(const snapshot_result&) {
   return finish({});
 }

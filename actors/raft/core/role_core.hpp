@@ -36,7 +36,6 @@ public:
   output on(const stop_notice_v1& notice);
   output on(const link_probe_v1& probe);
   output on(const link_lost& link);
-  output on(const link_found& link);
   output on(const snapshot_result& result);
   output on(const log_read& found);
   /// A role acts on the result at its next tick.

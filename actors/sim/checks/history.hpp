@@ -122,7 +122,7 @@ public:
   using std::runtime_error::runtime_error;
 };
 
-/// Reads one JSON object per line:
+/// Writes one JSON object per line:
 ///
 ///     {"client":"c1","member":"m2","invoke":10,"return":25,"put":{"key":"a","value":"1"},
 ///      "result":{"revision":2}}
@@ -139,10 +139,7 @@ public:
 /// (each on one line; the third has no answer). What is absent is empty, 0 or false; `answers` may
 /// be absent where each of them is empty. Leases: "grant", "keep_alive", "time_to_live", "revoke"
 /// and "gone". Keys and values are bytes: one from 80 to FF is written as the character of that
-/// number. @throws history_error
-history read_history(std::istream& lines);
-
-/// The same form, with the newline.
+/// number.
 void write_line(std::ostream& out, const operation& x);
 void write_line(std::ostream& out, const lease_operation& x);
 

@@ -402,5 +402,24 @@ TEST_F(lease_calls_test, sick_member_ends_its_calls_but_renews_during_a_disk_sta
   EXPECT_EQ(calls.waiting(), 0u);
 }
 
+TEST_F(lease_calls_test, malformed_unary_requests_are_refused) {
+  event(what::request, 1, rpc_method::lease_time_to_live, "\xff");
+  event(what::request, 2, rpc_method::lease_leases, "\xff");
+  const auto malformed = to_string(errc::malformed_message);
+  EXPECT_THAT(answers(), ElementsAre("1: " + malformed, "2: " + malformed));
+}
+
+TEST_F(lease_calls_test, waiting_unary_calls_are_bounded_and_time_out) {
+  rounds_by_hand = true;
+  for (int stream = 1; stream <= 6; ++stream)
+    event(what::request, stream, rpc_method::lease_leases);
+  EXPECT_THAT(answers(), ElementsAre("6: " + to_string(errc::too_many_requests)));
+  pass(7s);
+  EXPECT_THAT(
+    answers(),
+    testing::AllOf(testing::SizeIs(5), testing::Each(testing::EndsWith(to_string(errc::timeout)))));
+  EXPECT_EQ(calls.waiting(), 0U);
+}
+
 } // namespace
 } // namespace troupe::lease

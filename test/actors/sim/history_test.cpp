@@ -1,5 +1,6 @@
 #include "actors/sim/checks/history.hpp"
 #include "test/actors/sim/history_builder.hpp"
+#include "test/support/history_reader.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -65,20 +65,22 @@ protected:
   }
 
   sender_actor start_sender() {
-    auto sender = own(system.spawn(sender_behavior, std::make_shared<sender_host>(sender_host{
-                                                      .core = {leader,
-                                                               7,
-                                                               {.chunk_bytes = 500,
-                                                                .bytes_per_tick = bytes_per_tick,
-                                                                .offer_ticks = 2,
-                                                                .patience_ticks = 20}},
-                                                      .store = store,
-                                                      .files = files,
-                                                      .directory = "outgoing",
-                                                      .member = own(member.actor),
-                                                      .tick = 50ms,
-                                                      .time = std::make_shared<fixed_clock>(),
-                                                      .counters = counters})));
+    auto sender = own(system.spawn(
+      sender_behavior,
+      std::make_shared<sender_host>(sender_host{.core = {leader,
+                                                         7,
+                                                         {.chunk_bytes = 500,
+                                                          .bytes_per_tick = bytes_per_tick,
+                                                          .offer_ticks = 2,
+                                                          .patience_ticks = 20}},
+                                                .store = store,
+                                                .files = files,
+                                                .directory = "outgoing",
+                                                .member = own(member.actor),
+                                                .tick = 50ms,
+                                                .time = std::make_shared<fixed_clock>(),
+                                                .counters = counters,
+                                                .suspect = [this](auto&) { ++suspicions; }})));
     own(to_follower.actor);
     send(sender, table_of(follower, to_follower));
     run();
@@ -99,7 +101,9 @@ protected:
                                           },
                                         .tick = 50ms,
                                         .time = std::make_shared<fixed_clock>(),
-                                        .counters = counters})));
+                                        .counters = counters,
+                                        .verify = verify,
+                                        .merge = merge})));
     own(to_leader.actor);
     send(receiver, table_of(leader, to_leader));
     run();
@@ -152,6 +156,9 @@ protected:
   std::uint64_t bytes_per_tick = 4 << 20;
   std::optional<entry_id> installed;
   bool install_fails = false;
+  int suspicions = 0;
+  std::function<void(const snapshot_offer&)> verify;
+  std::function<entry_id()> merge;
 };
 
 TEST_F(snapshot_actor_test, a_state_goes_over_and_is_installed) {
@@ -330,6 +337,81 @@ TEST_F(snapshot_actor_test, without_a_checkpoint_nothing_is_offered) {
   ASSERT_TRUE(result);
   EXPECT_FALSE(result->installed);
   EXPECT_TRUE(is_idle());
+}
+
+TEST_F(snapshot_actor_test,
+       a_damaged_state_is_reported_to_its_sender_and_merged_only_for_a_repair) {
+  verify = [](const snapshot_offer&) { throw storage::storage_error{errc::data_damaged, "block"}; };
+  merge = [] { return entry_id{{3}, {41}}; };
+  const auto sender = start_sender();
+  const auto receiver = start_receiver();
+  for (const bool repairs : {false, true}) {
+    suspicions = 0;
+    if (repairs)
+      send(receiver, state_needed{log_index{1}, {}});
+    send(sender, snapshot_wanted{follower, {1}});
+    for (run(); exchange(sender, receiver);) {
+    }
+    EXPECT_GT(suspicions, 0);
+    EXPECT_EQ(installed, repairs ? std::optional{merge()} : std::nullopt);
+  }
+}
+
+TEST_F(snapshot_actor_test, a_repair_is_cancelled_when_the_need_ends) {
+  const auto sender = start_sender();
+  const auto receiver = start_receiver();
+  send(receiver, state_needed{log_index{1}, {}});
+  send(sender, snapshot_wanted{follower, {1}});
+  run();
+  send(receiver, snapshot_offered{to_follower.take<snapshot_offer>().value(), {1}});
+  send(receiver, state_needed{});
+  run();
+  EXPECT_EQ(to_leader.take<snapshot_end>().value().result, errc::canceled);
+  EXPECT_TRUE(disk.list("/data/incoming").empty());
+}
+
+/// The files of a checkpoint, of which every read after the first few fails.
+struct failing_files final : storage::state_files {
+  std::vector<snapshot_file> list(const std::string& /*checkpoint*/) override {
+    return {{"file", 10, 0}};
+  }
+
+  std::string read(const std::string&, const std::string&, std::uint64_t,
+                   std::uint32_t bytes) override {
+    if (good_reads-- <= 0)
+      throw storage::storage_error{errc::io_error, "unreadable"};
+    return std::string(bytes, 'x');
+  }
+
+  void remove(const std::string& /*checkpoint*/) override {
+    if (good_reads < 0)
+      throw storage::storage_error{errc::io_error, "cannot remove"};
+  }
+
+  void install(const std::string&, const std::string&) override {}
+
+  int good_reads = 0;
+};
+
+TEST_F(snapshot_actor_test, an_unreadable_checkpoint_is_not_offered) {
+  files = std::make_shared<failing_files>();
+  send(start_sender(), snapshot_wanted{follower, {1}});
+  run();
+  EXPECT_FALSE(member.take<snapshot_result>().value().installed);
+  EXPECT_EQ(suspicions, 1);
+}
+
+TEST_F(snapshot_actor_test, an_unreadable_piece_is_sent_as_zeros_and_never_installed) {
+  const auto failing = std::make_shared<failing_files>();
+  failing->good_reads = 1;
+  files = failing;
+  const auto sender = start_sender();
+  const auto receiver = start_receiver();
+  send(sender, snapshot_wanted{follower, {1}});
+  for (run(); exchange(sender, receiver);) {
+  }
+  EXPECT_FALSE(installed || member.take<snapshot_result>().value().installed);
+  EXPECT_GT(suspicions, 0);
 }
 
 } // namespace
