@@ -14,7 +14,7 @@ set_property(TARGET PkgConfig::troupe_grpc++ PROPERTY INTERFACE_COMPILE_OPTIONS 
 # troupe and troupectl. They may need only the packages of packages.txt and the programs in their arguments, and neither
 # root nor a download. None is SERIAL.
 set(TROUPE_SMOKE_TESTS
-  raft_test raft_cluster_test storage_test lease_test watch_test
+  raft_test raft_cluster_test storage_test apply_test read_test api_test lease_test watch_test
   judge_recorded service_judge_recorded # KV and maintenance
   troupe_watch watch_resume leases recipes gateway_live v2_http remote_subscription # the other APIs
   troupe_program troupe_maintenance crash fair_service # one member
@@ -35,6 +35,10 @@ foreach(folder support messages storage actors apps preload fuzz sim
     platforms)
   add_subdirectory(${folder})
 endforeach()
+
+if(CMAKE_CXX_FLAGS MATCHES --coverage)
+  target_sources(troupe PRIVATE measure/dump_counters.cpp)
+endif()
 
 get_property(registered GLOBAL PROPERTY TROUPE_REGISTERED_SMOKE_TESTS)
 list(REMOVE_ITEM TROUPE_SMOKE_TESTS ${registered})

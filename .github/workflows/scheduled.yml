@@ -23,6 +23,8 @@ jobs:
           - test/run long '^lab_|many_seeds|long_(simulation|handovers|overload|topolog)'
           - test/run long 'judge.*_long$'
           - test/run long '^(backup|relay|troupe)_.*_long$'
+          - test/run fuzz
+          - test/run store
     uses: ./.github/workflows/script.yml
     with:
       run: ${{ matrix.run }}

@@ -19,6 +19,7 @@
 #include <vector>
 
 extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* data, std::size_t size);
+extern "C" [[gnu::weak]] int LLVMFuzzerInitialize(int* argc, char*** argv);
 
 namespace {
 
@@ -128,6 +129,8 @@ int main(int argc, char** argv) {
     std::fprintf(stderr, "usage: %s CORPUS_DIRECTORY [ITERATIONS [SEED]] | FILE\n", argv[0]);
     return 2;
   }
+  if (LLVMFuzzerInitialize != nullptr)
+    LLVMFuzzerInitialize(&argc, &argv);
   std::filesystem::path place{argv[1]};
   if (!std::filesystem::is_directory(place)) {
     run(read_file(place));

@@ -9,6 +9,13 @@ add_dependencies(storage_test engine_writer)
 
 troupe_test_program(store_walk OPTIMIZED LONG SOURCES store_walk_main.cpp ${walk_sources}
   LINKS troupe_storage Boost::program_options)
+# It reaches the last level and collects blobs, and finds a bug in each.
+foreach(bug none last-level blob-collection)
+  add_test(NAME store_walk_${bug} COMMAND env TMPDIR=/dev/shm $<TARGET_FILE:store_walk> --seeds 1-10 --bug ${bug})
+  troupe_test_properties(properties long)
+  set_tests_properties(store_walk_${bug} PROPERTIES ${properties} PASS_REGULAR_EXPRESSION "shrunk to [0-9]?[0-9]?[0-9] steps")
+endforeach()
+set_property(TEST store_walk_none PROPERTY PASS_REGULAR_EXPRESSION " [1-9][0-9]*\nblob files: [0-9]+ flushed, [1-9]")
 
 find_package(benchmark REQUIRED)
 troupe_test_program(raft_log_bench OPTIMIZED LONG SOURCES raft_log_bench.cpp LINKS troupe_storage benchmark::benchmark)

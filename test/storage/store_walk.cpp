@@ -34,8 +34,11 @@ struct expected_state {
 
 void require(bool holds, const std::string& what = "differs from the model",
              std::source_location where = std::source_location::current()) {
-  if (!holds)
-    throw std::logic_error{"store_walk.cpp:" + std::to_string(where.line()) + ": " + what};
+  if (holds)
+    return;
+  auto text = "store_walk.cpp:" + std::to_string(where.line()) + ": " + what;
+  std::ranges::replace(text, '\0', '0');
+  throw std::logic_error{text};
 }
 
 void require_equal(const key_value_view& found, const key_value_view& expected,

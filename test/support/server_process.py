@@ -15,6 +15,7 @@ A server dies with its parent, however that ends. Its log is `directory`/log.
 """
 
 import collections
+import contextlib
 import itertools
 import os
 import pathlib
@@ -176,6 +177,7 @@ class Cluster(list):
         """Signals all servers before it waits for any, so that they crash together."""
         for server in self:
             if server.running:
+                server.save_coverage()
                 server.signal(signal.SIGKILL)
         for server in self:
             server.kill()
@@ -337,9 +339,17 @@ class Server:
     def signal(self, number):
         self._process.send_signal(number)
 
+    def save_coverage(self):
+        """Under `test/run coverage`, makes the server write its counters and end (test/measure/dump_counters.cpp)."""
+        if self._command[0] == os.environ.get("TROUPE_COVERED_SERVER"):
+            self._process.send_signal(signal.SIGRTMAX)
+            with contextlib.suppress(subprocess.TimeoutExpired):
+                self._process.wait(10)
+
     def kill(self):
         """SIGKILL and wait; fine if it has already ended."""
         if self._process is not None:
+            self.save_coverage()
             self._process.kill()
             self._process.wait()
 
