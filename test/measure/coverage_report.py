@@ -74,7 +74,8 @@ def report(columns: dict[str, Counts], everything: Counts) -> list[str]:
     subprocess.run([*gcovr, f"--html-nested={REPORT}/index.html"], check=True)
     (REPORT / "unused.txt").write_text("".join(f"{function}\n" for function in unused_functions(everything)))
     print(f"In {REPORT}, index.html shows each line, and unused.txt the functions that no program links.")
-    return [folder for folder in CORE if percent(tables["default suite"][folder], "branches") < LEAST_CORE_BRANCHES]
+    core = {folder: tables["default suite"][folder] for folder in CORE}
+    return [name for name, row in core.items() if not row["branches"] or percent(row, "branches") < LEAST_CORE_BRANCHES]
 
 
 def main() -> int:

@@ -37,6 +37,7 @@ PROGRAMS = {
     "simulation_test": "members.several*:witness_pair.*:*leader_priorities*/0:overload.*slow*:partial_faults.*member*",
 }
 JOBS = int(os.environ.get("JOBS") or len(os.sched_getaffinity(0)))
+PATIENCE = float(os.environ.get("TROUPE_PATIENCE") or 1)
 
 
 @dataclass(frozen=True, order=True)
@@ -112,9 +113,11 @@ def killer_of(mutant: Mutant, cases: list[Case]) -> str:
     for case in sorted(cases):
         batches[len(str(case.milliseconds // 3)), case.program].append(case)
     for (_, program), batch in batches.items():
-        seconds = 5 + 4 * sum(case.milliseconds for case in batch) / 1000
+        seconds = PATIENCE * (5 + 4 * sum(case.milliseconds for case in batch) / 1000)
         pattern = ":".join(case.name for case in batch)
         if failure := failure_of(program, pattern, seconds, TROUPE_MUTANT=str(mutant.number)):
+            if also := failure_of(program, pattern, seconds):
+                sys.exit(f"{also} also fails or times out without a mutant")
             return failure
     return ""
 
@@ -132,20 +135,21 @@ def main() -> int:
     parser.add_argument("--seed", type=int, default=1)
     parser.add_argument("--skip", type=int, default=0, help="leave out this many mutants at the start of the order")
     parser.add_argument("--count", type=int, default=100, help="the size of the sample (default: 100)")
-    parser.add_argument("--only", type=re.compile, default="", metavar="REGEX", help="of those, the names that match")
-    parser.add_argument("--again", action="store_true", help="of those, the ones that survived their last run")
+    parser.add_argument("--only", default="", metavar="TEXT", help="of the sample, the names that contain this")
+    parser.add_argument("--again", action="store_true", help="of the sample, the ones that survived their last run")
     parser.add_argument("--quick", action="store_true", help="leave out the test cases that take 30 ms or longer")
     options = parser.parse_args()
     COPY.mkdir(parents=True, exist_ok=True)
-    fcntl.flock(os.open(COPY, os.O_RDONLY), fcntl.LOCK_EX)  # one run at a time
+    print("waiting for other runs, building, and finding the tests that reach each mutant", flush=True)
+    fcntl.flock(os.open(COPY, os.O_RDONLY), fcntl.LOCK_EX)
     mutants = instrument()
     equivalents = read_equivalents(mutants)
     order = sorted(mutants, key=lambda mutant: hashlib.sha256(f"{options.seed} {mutant.name}".encode()).digest())
-    sample = [x for x in order[options.skip : options.skip + options.count] if options.only.search(x.name)]
+    sample = [x for x in order[options.skip : options.skip + options.count] if options.only in x.name]
     survivors = set(SURVIVORS.read_text().splitlines()) if SURVIVORS.exists() else set()
     sample = [mutant for mutant in sample if mutant.name in survivors or not options.again]
     if not sample or min(options.skip, options.count) < 0:
-        parser.error(f"these options select none of the {len(mutants)} mutants")
+        parser.error(f"these options select none of the {len(mutants)} mutants; --seed, --skip and --count come first")
     reaching = defaultdict(list)
 
     def judge(mutant: Mutant) -> str:
@@ -162,10 +166,15 @@ def main() -> int:
             for name, milliseconds, *numbers in map(str.split, path.read_text().splitlines()):
                 for number in [] if options.quick and int(milliseconds) >= 30 else numbers:
                     reaching[int(number)].append(Case(int(milliseconds), program, name))
-        counts = Counter(pool.map(judge, sample))
-    SURVIVORS.write_text("\n".join(sorted(survivors)))
+        try:
+            counts = Counter(pool.map(judge, sample))
+        finally:
+            SURVIVORS.write_text("\n".join(sorted(survivors)))
     verdicts = ", ".join(f"{counts[verdict]} {verdict}" for verdict in ("killed", "equivalent", "survived"))
     print(f"{len(sample)} of {len(mutants)} mutants: {verdicts}")
+    if options.again or options.quick or options.only:
+        print("this is no score: --again, --only and --quick leave out mutants or tests")
+        return 0
     return 1 if counts["survived"] * 10 > len(sample) else 0
 
 

@@ -37,6 +37,8 @@ bool copy_still_files(const fs::path& from, const fs::path& to) {
   for (const auto& [name, size] : before) {
     std::error_code gone;
     fs::copy_file(from / name, to / name, gone);
+    if (gone == std::errc::no_space_on_device)
+      throw fs::filesystem_error{"cannot copy", to / name, gone};
     if (gone)
       return false;
   }

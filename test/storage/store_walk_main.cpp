@@ -21,7 +21,11 @@ numbers parse_list(const std::string& text) {
     std::smatch found;
     if (!std::regex_match(part, found, std::regex{R"((\d{1,8})(-(\d{1,8}))?)"}))
       throw std::invalid_argument{"'" + text + "' is not a list such as 1-3,7"};
-    for (auto n = std::stoull(found[1]); n <= std::stoull(found[found[3].matched ? 3 : 1]); ++n)
+    const auto first = std::stoull(found[1]);
+    const auto last = std::stoull(found[found[3].matched ? 3 : 1]);
+    if (last < first)
+      throw std::invalid_argument{"the range " + part + " is empty"};
+    for (auto n = first; n <= last; ++n)
       list.push_back(n);
   }
   if (list.empty())
@@ -78,14 +82,14 @@ int main(int argc, char** argv) try {
   std::string seeds;
   std::string steps;
   std::string bug;
-  unsigned shrink_seconds = 0;
+  int shrink_seconds = 0;
   po::options_description options{"usage: test/run store [OPTION...]"};
   auto add = options.add_options();
-  add("seeds", po::value(&seeds)->default_value("1-100"), "each is one history");
-  add("steps", po::value(&steps)->default_value("1-20000"), "the steps of each history");
+  add("seeds", po::value(&seeds)->default_value("1-100"), "a list; each seed is one history");
+  add("steps", po::value(&steps)->default_value("1-20000"), "a list, such as 1-3,7");
   add("bug", po::value(&bug)->default_value("none"), "plant last-level or blob-collection");
   add("shrink-seconds", po::value(&shrink_seconds)->default_value(120), "for a failed history");
-  add("help", "show this text");
+  add("help,h", "show this text");
   po::variables_map given;
   po::store(po::command_line_parser{argc, argv}.options(options).positional({}).run(), given);
   po::notify(given);
@@ -95,12 +99,16 @@ int main(int argc, char** argv) try {
   }
   if (!bugs.contains(bug))
     throw std::invalid_argument{"there is no bug '" + bug + "'"};
+  if (shrink_seconds < 0)
+    throw std::invalid_argument{"--shrink-seconds must not be negative"};
 
   mvcc::walk_plan plan{.steps = parse_list(steps), .bug = bugs.at(bug)};
   storage::rocksdb_counters counters;
   for (const auto seed : parse_list(seeds)) {
     std::cout << "seed " << (plan.seed = seed) << '\n' << std::flush;
     if (const auto failure = run_walk(plan, counters)) {
+      if (failure->step == 0 || failure->what.find("No space left") != std::string::npos)
+        throw std::runtime_error{"cannot run a store in TMPDIR: " + failure->what};
       std::cout << "step " << failure->step << " failed: " << failure->what << '\n' << std::flush;
       const auto left = shrink(plan, failure->step, std::chrono::seconds{shrink_seconds});
       std::cout << "shrunk to " << left.size() << " steps: test/run store --bug " << bug

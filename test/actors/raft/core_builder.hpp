@@ -49,6 +49,15 @@ inline configuration members_of(const std::set<member_id>& voters,
   return result;
 }
 
+/// Three voters with these leader priorities.
+inline configuration ranked(std::uint32_t own, std::uint32_t of_second, std::uint32_t of_third) {
+  auto members = members_of({us, second, third});
+  members.members[us].leader_priority = own;
+  members.members[second].leader_priority = of_second;
+  members.members[third].leader_priority = of_third;
+  return members;
+}
+
 inline configuration joint_of(const std::set<member_id>& incoming,
                               const std::set<member_id>& outgoing) {
   auto result = members_of(incoming);

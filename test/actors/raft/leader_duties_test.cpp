@@ -116,14 +116,6 @@ struct driven_leader {
   std::string_view reason;
 };
 
-configuration with_priorities(std::uint32_t own, std::uint32_t of_second, std::uint32_t of_third) {
-  auto members = members_of({us, second, third});
-  members.members[us].leader_priority = own;
-  members.members[second].leader_priority = of_second;
-  members.members[third].leader_priority = of_third;
-  return members;
-}
-
 TEST(leader_duties, sends_one_heartbeat_per_interval) {
   driven_leader leader{members_of({us, second, third}), {.heartbeat_ticks = 3}};
   leader.run(30);
@@ -235,7 +227,7 @@ TEST(leader_duties, lone_voter_keeps_the_pace_of_a_coming_voter_only_while_that_
 }
 
 TEST(leader_duties, sends_every_change_of_the_configuration_at_once) {
-  driven_leader leader{with_priorities(3, 2, 1), {.heartbeat_ticks = 9}};
+  driven_leader leader{ranked(3, 2, 1), {.heartbeat_ticks = 9}};
   EXPECT_EQ(entries_sent(leader.change({what::add_coming_voter, fourth, {"u"}}), second), 1U);
   leader.run(2);
   leader.core.on(append_reply{{2}, fourth, true, {2}});
@@ -332,7 +324,7 @@ TEST(leader_duties, drops_the_outgoing_voters_after_the_joint_configuration) {
 }
 
 TEST(leader_duties, transfers_by_priority_only_to_a_member_that_reaches_the_other_voters) {
-  driven_leader leader{with_priorities(1, 2, 1), {.transfer_wait_ticks = 5}};
+  driven_leader leader{ranked(1, 2, 1), {.transfer_wait_ticks = 5}};
   leader.peers[second].relays = false;
   leader.run(30);
   EXPECT_FALSE(leader.asked_to_lead(second));
@@ -344,7 +336,7 @@ TEST(leader_duties, transfers_by_priority_only_to_a_member_that_reaches_the_othe
 }
 
 TEST(leader_duties, transfers_by_priority_without_a_probe_of_a_voter_that_is_down) {
-  driven_leader leader{with_priorities(1, 2, 1), {.transfer_wait_ticks = 5}};
+  driven_leader leader{ranked(1, 2, 1), {.transfer_wait_ticks = 5}};
   leader.peers[second].relays = leader.peers[third].is_up = false;
   leader.run(15);
   EXPECT_TRUE(leader.asked_to_lead(second));
@@ -352,7 +344,7 @@ TEST(leader_duties, transfers_by_priority_without_a_probe_of_a_voter_that_is_dow
 
 TEST(leader_duties, prefers_a_successor_of_higher_priority_once_that_has_been_steady) {
   for (const int ticks : {0, 10}) {
-    driven_leader leader{with_priorities(9, 1, 2), {.transfer_wait_ticks = 10}};
+    driven_leader leader{ranked(9, 1, 2), {.transfer_wait_ticks = 10}};
     leader.run(ticks);
     leader.take(leader.core.on(transfer_leadership{}));
     EXPECT_TRUE(leader.asked_to_lead(ticks == 0 ? second : third));
@@ -372,7 +364,7 @@ TEST(leader_duties, refuses_a_transfer_to_a_degraded_member_only_if_its_store_ha
 }
 
 TEST(leader_duties, pins_no_target_of_a_refused_transfer) {
-  driven_leader leader{with_priorities(3, 2, 1)};
+  driven_leader leader{ranked(3, 2, 1)};
   EXPECT_TRUE(leader.core.on(transfer_leadership{1, fifth}).to_append.empty());
   EXPECT_EQ(leader.core.on(transfer_leadership{2, us}).to_append.size(), 1U);
   leader.core.on(transfer_leadership{3, second});
@@ -411,11 +403,11 @@ TEST(leader_duties, takes_another_successor_when_the_first_stops_and_until_that_
 }
 
 TEST(changes, a_new_priority_ends_an_operators_pin) {
-  auto members = with_priorities(1, 2, 3);
+  auto members = ranked(1, 2, 3);
   members.pinned_leader = us;
   members.pinned_term = {2};
   const auto next = judge_change(members, {{{what::set_priority, third, {}, {}, 4}}}, {});
-  EXPECT_EQ(std::get<configuration>(next), with_priorities(1, 2, 4));
+  EXPECT_EQ(std::get<configuration>(next), ranked(1, 2, 4));
 }
 
 TEST(changes, only_a_single_voter_may_replace_a_coming_voter_that_never_started) {

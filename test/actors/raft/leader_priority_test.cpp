@@ -7,14 +7,6 @@
 
 namespace troupe::raft::priority_tests {
 
-configuration ranked(std::uint32_t own, std::uint32_t of_second, std::uint32_t of_third) {
-  auto members = members_of({us, second, third});
-  members.members[us].leader_priority = own;
-  members.members[second].leader_priority = of_second;
-  members.members[third].leader_priority = of_third;
-  return members;
-}
-
 /// A leader in term 2 whose followers keep up, but never campaign. The first wait is 100 ticks.
 struct ranked_leader {
   explicit ranked_leader(const configuration& members, std::uint32_t setting = 100)
