@@ -13,7 +13,7 @@ jobs:
   check:
     runs-on: ubuntu-24.04
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - name: The tag is the version of the tree
@@ -41,9 +41,9 @@ jobs:
       matrix:
         # The revision keeps the file names of the two Debian releases apart.
         include:
-          - {name: debian12, debian: "12", arguments: --revision 1+deb12 deb tarball}
+          - {name: debian12, debian: "12", arguments: --revision 1+deb12 --sources deb tarball}
           - {name: debian13, debian: "13", arguments: --revision 1+deb13 deb}
-          - {name: arm64, debian: "13", arguments: --arm64 tarball}
+          - {name: arm64, debian: "13", arguments: --arm64 --sources tarball}
     uses: ./.github/workflows/script.yml
     with:
       run: deploy/package --maintainer "$MAINTAINER" ${{ matrix.arguments }}
@@ -55,17 +55,23 @@ jobs:
     needs: check
     runs-on: ubuntu-24.04
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - run: |
           version=${GITHUB_REF_NAME#v}
-          docker build -f deploy/Dockerfile -t "troupe:$version" .
+          name=troupe-$version-image-x86_64
+          # Debian's mirrors have the sources of current packages only.
+          printf 'FROM debian:12\nRUN apt-get update -q && apt-get upgrade -y -q\n' | docker build -t troupe-base -
+          docker build -f deploy/Dockerfile --build-arg BASE_IMAGE=troupe-base -t "troupe:$version" .
+          docker build -f deploy/Dockerfile --build-arg BASE_IMAGE=troupe-base -t troupe-build --target build .
           mkdir -p build/packages
-          docker save -o "build/packages/troupe-$version-image-x86_64.tar" "troupe:$version"
-          gzip build/packages/*.tar
+          docker save -o "build/packages/$name.tar" "troupe:$version"
+          gzip "build/packages/$name.tar"
+          docker run --rm -v "$PWD/build/packages:/packages" troupe-build deploy/packaging/sources.py \
+            /out/root/usr/local/share/troupe/licenses/bundled-packages.txt "/packages/$name-sources.tar"
           helm package deploy/helm/troupe --destination build/packages
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: image-and-chart
           path: build/packages/
@@ -77,7 +83,7 @@ jobs:
     permissions:
       contents: write
     steps:
-      - uses: actions/download-artifact@v4
+      - uses: actions/download-artifact@v8
         with:
           path: files
           merge-multiple: true

@@ -31,19 +31,20 @@ jobs:
       LANG: C.UTF-8
       MAINTAINER: ${{ vars.PACKAGE_MAINTAINER }}
     steps:
-      # Without git, the checkout would not be a clone.
+      # Without git, the checkout would not be a clone. Debian's mirrors have the sources of current packages only.
       - name: Install git
         run: |
           apt-get update -q
+          apt-get upgrade -y -q
           apt-get install -y -q --no-install-recommends ca-certificates git
           git config --system --add safe.directory '*'
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           # The upgrade tests build earlier releases from the history.
           fetch-depth: 0
           persist-credentials: false
       # A key is never overwritten, so each run saves its own and restores the newest one.
-      - uses: actions/cache@v4
+      - uses: actions/cache@v6
         with:
           path: |
             ~/.cache/ccache
@@ -54,7 +55,7 @@ jobs:
         if: inputs.artifact == ''
       - run: ${{ inputs.run }}
       - if: inputs.artifact != ''
-        uses: actions/upload-artifact@v4
+        uses: actions/upload-artifact@v7
         with:
           name: ${{ inputs.artifact }}
           path: build/packages/

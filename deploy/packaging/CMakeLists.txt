@@ -33,7 +33,8 @@ ${ARG_DESCRIPTION}" PARENT_SCOPE)
   file(GLOB control_files ${CMAKE_CURRENT_SOURCE_DIR}/${name}/*)
   set(${prefix}_PACKAGE_CONTROL_EXTRA "${control_files}" PARENT_SCOPE)
 
-  install(FILES copyright ${generated}/changelog.Debian.gz DESTINATION usr/share/doc/${name} COMPONENT ${name})
+  install(FILES copyright ../../NOTICE ${generated}/changelog.Debian.gz
+    DESTINATION usr/share/doc/${name} COMPONENT ${name})
   foreach(program IN LISTS ARG_PROGRAMS)
     install(PROGRAMS ${programs}/bin/${program} DESTINATION usr/bin COMPONENT ${name})
     install(DIRECTORY ${STAGE}/man/${program}/ DESTINATION usr/share/man/man1 COMPONENT ${name})

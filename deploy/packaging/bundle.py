@@ -72,6 +72,7 @@ def copy_licences(packages: set[str], licences: Path) -> None:
     packages = packages | {name for name in EMBEDDED_PACKAGES if Path("/usr/share/doc", name).exists()}
     licences.mkdir(parents=True)
     shutil.copyfile(ROOT / "LICENSE", licences / "troupe.copyright")
+    shutil.copy(ROOT / "NOTICE", licences)
     for name in {package.split(":")[0] for package in packages}:
         notice = shutil.copyfile(Path("/usr/share/doc", name, "copyright"), licences / f"{name}.copyright")
         for text in Path("/usr/share/common-licenses").iterdir():

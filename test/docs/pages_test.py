@@ -74,7 +74,8 @@ class Pages(unittest.TestCase):
         self.assertEqual(pages - set(relative_links(ROOT / "docs/README.md")), set())
 
     def test_installed_manual_links_only_to_installed_files(self):
-        installed = {*ROOT.glob("*.md"), ROOT / "LICENSE", ROOT / "storage/format.md", *ROOT.glob("docs/**/*")}
+        installed = {*ROOT.glob("*.md"), ROOT / "LICENSE", ROOT / "NOTICE", ROOT / "storage/format.md",
+                     *ROOT.glob("docs/**/*")}
         self.assertEqual([f"{page.relative_to(ROOT)}: {link}" for page in installed if page.suffix == ".md"
                           for link in relative_links(page)
                           if link[0] != "#" and (page.parent / link.partition("#")[0]).resolve() not in installed], [])

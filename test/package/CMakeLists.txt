@@ -64,6 +64,7 @@ troupe_python_test(package_man_pages SCRIPT man_pages_test.py
     $<TARGET_FILE:troupe> $<TARGET_FILE:troupectl> $<TARGET_FILE:troupe-bench> $<TARGET_FILE:troupe-lab>)
 troupe_python_test(package_debian SCRIPT debian_test.py ARGUMENTS ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR}
   LABELS release TIMEOUT 3600 DOWNLOADS)
+troupe_python_test(package_sources SCRIPT sources_test.py)
 troupe_python_test(package_tarball SCRIPT tarball_test.py ARGUMENTS ${PROJECT_BINARY_DIR}
   LABELS long TIMEOUT 900 DOWNLOADS)
 troupe_python_test(package_systemd SCRIPT systemd_test.py ARGUMENTS ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR}

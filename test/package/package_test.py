@@ -138,6 +138,19 @@ class Installed(Installation):
         with self.assertRaisesRegex(AssertionError, r"CAF\s+0.17\s+\(found\s+0.18.0\)"):
             self.configure(HERE / "consumer", self.find_it, f"-DCAF_INCLUDE_DIR={self.directory}")
 
+    def test_refuses_unsafe_versions_of_rocksdb(self):
+        (self.directory / "RocksDBConfig.cmake").write_text("add_library(RocksDB::rocksdb-shared INTERFACE IMPORTED)\n")
+
+        def configure_with(version):
+            (self.directory / "RocksDBConfigVersion.cmake").write_text(f"set(PACKAGE_VERSION {version})\n")
+            self.configure(HERE / "consumer", self.find_it, f"-DRocksDB_DIR={self.directory}")
+
+        for version in ("8.1.0", "8.3.2", "10.6.0"):
+            with self.subTest(version), self.assertRaisesRegex(AssertionError, rf"RocksDB\s+before[^(]*\(found\s+{version}"):
+                configure_with(version)
+        for version in ("8.3.3", "10.5.1"):
+            configure_with(version)
+
     def test_component_lab_needs_program_options(self):
         with self.assertRaisesRegex(AssertionError, "component lab needs Boost.Program_options"):
             self.configure(HERE / "clashing", self.find_it, NO_PROGRAM_OPTIONS)

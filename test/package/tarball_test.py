@@ -166,6 +166,7 @@ class Starting(EmptyRoot):
         self.assertLess({"libc6", "libstdc++6", "libjemalloc2", "nlohmann-json3-dev", "node-diff"}, bundled)
         self.assertEqual({path.stem for path in licences.glob("*.copyright")}, {"troupe", *bundled})
         self.assertIn("LESSER GENERAL PUBLIC LICENSE", (licences / "LGPL-2.1").read_text())
+        self.assertIn("-sources.tar", (licences / "NOTICE").read_text())
 
 
 class SystemFiles(EmptyRoot):
