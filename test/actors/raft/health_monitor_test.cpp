@@ -296,7 +296,7 @@ TEST_F(health_monitors, a_lost_link_counts_only_while_the_leader_still_sends) {
   EXPECT_EQ(second.monitor.verdict(), member_health{});
 }
 
-// docs/operate/monitoring.md states these times.
+// docs/operate/failures.md states these times.
 TEST_F(health_monitors, each_verdict_comes_at_its_threshold) {
   using enum health_cause;
   const auto time_to = [&](health_cause cause, const std::function<void()>& each_tick = {}) {
