@@ -45,6 +45,14 @@ def ratio(row: dict[str, Any], figure: str) -> float | None:
     return pair[0] / pair[1] if pair and all(pair) else None
 
 
+def about_equal(row: dict[str, Any], figure: str) -> bool:
+    """Returns whether the two servers' ranges over the rounds overlap, or their medians are within 5 %."""
+    if not (quotient := ratio(row, figure)):
+        return False
+    ours, theirs = ([sample[figure] for sample in samples] for samples in row["samples"])
+    return max(min(ours), min(theirs)) <= min(max(ours), max(theirs)) or max(quotient, 1 / quotient) < 1.05
+
+
 def number(value: float) -> str:
     """Formats with three significant digits, at most three decimals, and no exponent."""
     if round(value, 3) == 0:
@@ -57,6 +65,10 @@ def factor(value: float | None) -> str:
     if value is None:
         return NONE
     return f"{value:.{1 if value >= 10 else 2 if value >= 0.1 else 3}f}×"
+
+
+def comparison(row: dict[str, Any], figure: str) -> str:
+    return "about equal" if about_equal(row, figure) else factor(ratio(row, figure))
 
 
 def both(row: dict[str, Any], figure: str, unit: float = 1) -> str:
@@ -73,14 +85,14 @@ def speed_table(results: Results) -> str:
     lines = [["row", "load", "calls per second", "ratio", "p50, ms", "p99, ms"]]
     for name, row in results["rows"].items():
         latencies = [both(row, figure, 1000) for figure in ("p50_us", "p99_us")]
-        lines.append([f"`{name}`", row["title"], both(row, "rate"), factor(ratio(row, "rate")), *latencies])
+        lines.append([f"`{name}`", row["title"], both(row, "rate"), comparison(row, "rate"), *latencies])
     return table(lines)
 
 
 def cost_table(results: Results) -> str:
     lines = [["row", "CPU per call, µs", "ratio", "context switches per call", "KiB written per call", "peak RSS, MiB"]]
     for name, row in results["rows"].items():
-        cpu = [both(row, "cpu_us"), factor(ratio(row, "cpu_us"))]
+        cpu = [both(row, "cpu_us"), comparison(row, "cpu_us")]
         sizes = [both(row, "written_bytes", 1 << 10), both(row, "peak_rss_bytes", 1 << 20)]
         lines.append([f"`{name}`", *cpu, both(row, "switches"), *sizes])
     return table(lines)
@@ -107,7 +119,7 @@ def detail_tables(results: Results) -> list[str]:
     tables = []
     for name, row in results["rows"].items():
         lines = [
-            [text, both(row, key, 1000), factor(ratio(row, key))] for key, text in DETAILS.items() if ratio(row, key)
+            [text, both(row, key, 1000), comparison(row, key)] for key, text in DETAILS.items() if ratio(row, key)
         ]
         if lines:
             tables.append(table([[f"in `{name}`", "latency, ms", "ratio"], *lines]))
@@ -121,7 +133,8 @@ def headline_table(results: Results) -> str:
         if row := results["rows"].get(name):
             ours, theirs = medians(row, figure)
             plain = [statistics.median(sample[figure] for sample in row["plain"])] if "plain" in row else []
-            lines.append([text, *(number(value / unit) for value in (ours, *plain, theirs))])
+            label = f"{text} (about equal)" if about_equal(row, figure) else text
+            lines.append([label, *(number(value / unit) for value in (ours, *plain, theirs))])
     return table(lines)
 
 
@@ -150,16 +163,21 @@ def markdown(results: Results, chart: str | None = None) -> str:
     parts = [
         f"{ours['version']} beside {theirs['version']}{client}.\n"
         f"Machine: {setup['machine']}.\n{describe_rounds(results)}\n"
-        f"Each cell is {ours['name']} / {theirs['name']}, and a ratio is the first divided by the second."
+        f"Each cell is {ours['name']} / {theirs['name']}, and a ratio is the first divided by the second.\n"
+        "Figures are about equal if their rounds overlap, or if they differ by less than 5 %."
     ]
     if setup["short"]:
         parts.append("This was a smoke run with reduced loads. Its figures mean nothing.")
     if chart:
         parts.append(f"![The ratios of rate, p99 latency and CPU per call for each row]({chart})")
     parts += [speed_table(results), cost_table(results), *floor_tables(results), *detail_tables(results)]
-    if setup.get("plain"):
-        parts += [f"The plain build is {setup['plain']}, measured in the same rounds.", headline_table(results)]
     return "\n\n".join(parts)
+
+
+def summary(results: Results) -> str:
+    setup = results["setup"]
+    plain = f"\nThe plain build is {setup['plain']}, measured in the same rounds." if setup.get("plain") else ""
+    return f"{headline_table(results)}\n\n{setup['servers'][0]['version']}; {setup['machine']}.{plain}"
 
 
 def replace_marked(page: str, text: str, script: str = "compare_etcd") -> str:

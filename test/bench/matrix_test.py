@@ -29,7 +29,7 @@ def results(**setup):
     rows = {
         row.name: {
             "title": row.title,
-            "samples": [special.get(row.name, samples([9000, 2000, 1], 50)), samples([1000] * 3, 100)],
+            "samples": [special.get(row.name, samples([9000, 2000, 1500], 50)), samples([1000] * 3, 100)],
         }
         for row in matrix_rows.rows(1, 1)
     }
@@ -39,13 +39,14 @@ def results(**setup):
 
 class SavedResults(unittest.TestCase):
     def setUp(self):
-        self.docs = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()), "docs/start")
-        self.docs.mkdir(parents=True)
-        self.readme = self.docs.parents[1] / "README.md"
-        self.page = self.docs / "performance.md"
+        self.docs = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()), "docs")
+        self.readme = self.docs.parent / "README.md"
+        self.page = self.docs / "reference/benchmarks.md"
+        self.summary = self.docs / "start/performance.md"
         self.original = f"before\n{BEGIN}\nstale\n{END}\nafter\n"
-        self.page.write_text(self.original)
-        self.readme.write_text(self.original)
+        for page in (self.page, self.summary, self.readme):
+            page.parent.mkdir(parents=True, exist_ok=True)
+            page.write_text(self.original)
 
     def report(self, content, *arguments, status=0):
         saved = self.docs / "saved.json"
@@ -61,6 +62,14 @@ class SavedResults(unittest.TestCase):
         self.assertIn("| `put-1` | 50.0 / 100 | 0.50× | 4.10 / 4.10 | 0 / 0 | 50.0 / 50.0 |", output)
         self.assertIn("idle, per second | – | – |", output)
         self.assertNotIn("put-16", output)
+
+    def test_figures_within_their_noise_are_about_equal(self):
+        content = results()
+        content["rows"]["put-1"]["samples"][0] = samples([990, 1200, 1300], 97)
+        self.report(content, "--publish", self.docs)
+        self.assertIn("| 1,200 / 1,000 | about equal |", self.page.read_text())
+        self.assertIn("| `put-1` | 97.0 / 100 | about equal |", self.page.read_text())
+        self.assertIn("one client (about equal) | 1,200 | 1,000 |", self.readme.read_text())
 
     def test_shows_the_details_that_both_servers_have(self):
         content = results()
@@ -100,10 +109,11 @@ class SavedResults(unittest.TestCase):
     def test_publishing_replaces_only_the_marked_part_and_can_be_repeated(self):
         self.report(results(), "--publish", self.docs)
         page = self.page.read_text()
-        self.assertRegex(page, r"(?s)\Abefore\n.*\(performance\.svg\).*`cluster-idle`.*\nafter\n\Z")
+        self.assertRegex(page, r"(?s)\Abefore\n.*\(benchmarks\.svg\).*`cluster-idle`.*\nafter\n\Z")
         self.assertNotIn("stale", page)
-        self.assertIn("| durable puts per second, one client | 2,000 | 1,000 |", self.readme.read_text())
-        self.report(json.loads((self.docs / "performance.json").read_text()), "--publish", self.docs)
+        for short in (self.readme, self.summary):
+            self.assertIn("| durable puts per second, one client | 2,000 | 1,000 |", short.read_text())
+        self.report(json.loads((self.docs / "reference/benchmarks.json").read_text()), "--publish", self.docs)
         self.assertEqual(self.page.read_text(), page)
 
     def test_publishes_only_a_full_comparison_with_etcd(self):
@@ -128,7 +138,7 @@ class SavedResults(unittest.TestCase):
         self.assertAlmostEqual(float(loss.get("x")) + float(loss.get("width")), parity, delta=0.2)
 
     def test_the_manual_and_the_readme_have_the_markers(self):
-        for path in ("docs/start/performance.md", "README.md"):
+        for path in ("docs/reference/benchmarks.md", "docs/start/performance.md", "README.md"):
             page = (measure.ROOT / path).read_text()
             self.assertIn("\nnew tables\n", matrix_table.replace_marked(page, "new tables"))
 
