@@ -61,7 +61,13 @@ http1_parser::error_code http1_parser::feed_body(std::string& input) {
   std::size_t used = 0;
   error_code error;
   while (used < input.size() && !is_done()) {
-    const auto n = put(boost::asio::buffer(input.data() + used, input.size() - used), error);
+    const auto rest = std::string_view{input}.substr(used);
+    // Beast fails an assertion if it resumes an empty chunked body with fewer than five bytes.
+    if (chunked() && rest.size() < 5 && rest.starts_with("0\r\n")) {
+      error = http::error::need_more;
+      break;
+    }
+    const auto n = put(boost::asio::buffer(rest.data(), rest.size()), error);
     used += n;
     if (error || n == 0)
       break;

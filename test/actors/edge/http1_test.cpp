@@ -86,6 +86,19 @@ TEST_F(http1, every_split_of_the_bytes_means_the_same) {
   EXPECT_EQ(take().body.view(), "hello world");
 }
 
+TEST_F(http1, a_chunked_body_may_arrive_byte_by_byte) {
+  for (const auto& [chunks, body] : {std::pair{"0\r\n\r\n", ""},
+                                     {"0\r\nA: b\r\n\r\n", ""},
+                                     {"3\r\n0\r\n\r\n0\r\n\r\n", "0\r\n"}}) {
+    receive("POST / HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n");
+    for (const char c : std::string_view{chunks})
+      receive({&c, 1});
+    const auto request = take();
+    EXPECT_EQ(request.body.view(), body);
+    answer(request, "x");
+  }
+}
+
 // "P" could still become the preface of HTTP/2.
 TEST_F(http1, methods_that_begin_like_the_http2_preface_are_methods) {
   receive("PR");
