@@ -50,7 +50,6 @@ bool rewrite_if_small(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family) {
 
 /// Rewrites one table file that refers to the blob files up to number `last`, within its level.
 /// Sleeps briefly instead if other compactions are in the way.
-/// @param blobs must be fresh: RocksDB 7.8 can fail an assertion on a file that no longer exists.
 rocksdb::Status rewrite_one_table(const rocksdb_database& database, const blob_listing& blobs,
                                   std::uint64_t last) {
   rocksdb::CompactionOptions options;

@@ -3,6 +3,7 @@
 #include "storage/checkpoint/state_files.hpp"
 #include "storage/engine/rocksdb_blobs.hpp"
 #include "storage/engine/rocksdb_block_policy.hpp"
+#include "storage/engine/rocksdb_comparator.hpp"
 #include "storage/engine/rocksdb_file_checksum.hpp"
 #include "storage/engine/rocksdb_logger.hpp"
 #include "storage/engine/rocksdb_memtable.hpp"
@@ -26,13 +27,6 @@
 #include <string>
 #include <system_error>
 #include <utility>
-
-namespace rocksdb {
-
-// Exported by the library, declared in no public header of 7.8.
-const Comparator* BytewiseComparatorWithU64Ts();
-
-} // namespace rocksdb
 
 namespace troupe::storage {
 
@@ -214,10 +208,6 @@ bool is_unreadable(const rocksdb::Status& status) {
 }
 
 } // namespace
-
-const rocksdb::Comparator* versioned_comparator() {
-  return rocksdb::BytewiseComparatorWithU64Ts();
-}
 
 rocksdb::DBOptions database_options(const rocksdb_options& options,
                                     const std::shared_ptr<rocksdb::Cache>& cache,

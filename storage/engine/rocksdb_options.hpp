@@ -11,9 +11,6 @@
 
 namespace troupe::storage {
 
-/// Returns the comparator of the column family `data`.
-const rocksdb::Comparator* versioned_comparator();
-
 /// The number of L0 files at which RocksDB compacts them into the next level: its default of four,
 /// and room for the small files that wait for their merge.
 inline constexpr int l0_compaction_files = 7;

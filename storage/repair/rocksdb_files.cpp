@@ -1,6 +1,7 @@
 #include "storage/repair/rocksdb_files.hpp"
 
 #include "storage/engine/engine.hpp"
+#include "storage/engine/rocksdb_comparator.hpp"
 #include "storage/engine/rocksdb_database.hpp"
 #include "storage/engine/rocksdb_options.hpp"
 #include "storage/fs/crc32c.hpp"
