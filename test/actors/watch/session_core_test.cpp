@@ -211,6 +211,30 @@ TEST_F(session, compaction_behind_a_watcher_that_reads_is_told_once) {
   EXPECT_EQ(counters->watches.slow_watches.value(), 0);
 }
 
+TEST_F(session, a_damaged_history_ends_the_stream_so_that_the_client_resumes_elsewhere) {
+  const auto x = open(create(50));
+  const auto epoch = take<order_watcher>()->order.epoch;
+  core.on_notice({watch_notice::what::ended, x.watch, epoch, 0, errc::not_serving}, out);
+  ASSERT_EQ(answers().size(), 1u);
+  EXPECT_TRUE(answers()[0].ends);
+  EXPECT_EQ(answers()[0].error, errc::not_serving);
+  EXPECT_TRUE(out.over);
+}
+
+TEST_F(session, another_failure_of_the_history_cancels_only_its_watch) {
+  open(create());
+  const auto x = open(create(50));
+  const auto epoch = take<order_watcher>()->order.epoch;
+  core.on_notice({watch_notice::what::ended, x.watch, epoch, 0, errc::internal}, out);
+  const auto response = answer();
+  ASSERT_TRUE(response);
+  EXPECT_EQ(response->watch_id(), x.watch);
+  EXPECT_TRUE(response->canceled());
+  EXPECT_TRUE(response->cancel_reason().starts_with("etcdserver: failed to read the event"));
+  EXPECT_EQ(core.watches(), 1u);
+  EXPECT_FALSE(out.over);
+}
+
 TEST_F(session, events_go_to_the_client) {
   auto x = open(create());
   deliver(x, 101, 10);
