@@ -71,6 +71,12 @@ private:
 
   void on_failure(call_status status) {
     attempt_.reset();
+    if (status.message == status_of(errc::not_supported_for_learner).text && !is_pinned()
+        && ++learner_refusals_ < owner().endpoints.size()) {
+      leave_endpoint();
+      start();
+      return;
+    }
     const auto from_channel = status;
     // A member that is not serving counts as unreachable.
     const bool unsent = status.not_executed || is_not_serving(status);
@@ -120,6 +126,7 @@ private:
   const blob request_;
   response_handler done_;
   const bool caller_requires_leader_;
+  std::size_t learner_refusals_ = 0;
   int token_retries_ = 0;
   std::size_t failures_ = 0;
   time_point retry_until_;

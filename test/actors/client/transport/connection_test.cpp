@@ -180,6 +180,17 @@ TEST(connection, moves_a_write_from_a_member_that_is_not_serving) {
   EXPECT_TRUE(put.status.value().ok());
 }
 
+TEST(connection, tries_each_endpoint_once_while_learners_refuse_a_write) {
+  test_cluster c{2};
+  auto& put = c.start();
+  c.fail(0, errc::not_supported_for_learner);
+  ASSERT_EQ(c.calls(1).size(), 1U);
+  EXPECT_FALSE(put.status);
+  c.fail(1, errc::not_supported_for_learner);
+  EXPECT_EQ(put.status.value().message, "etcdserver: rpc not supported for learner");
+  EXPECT_TRUE(put.status->not_executed);
+}
+
 TEST(connection, moves_a_stream_from_a_member_that_is_not_serving) {
   test_cluster c{2};
   const auto opened = c.client->open(
