@@ -204,8 +204,8 @@ void check_quorum(ClusterStatus& cluster) {
     add(cluster, "log_tail_lost", Finding::CRITICAL,
         highest(cluster, &MemberStatus::lacks_log_tail),
         "cannot read the end of its Raft log, and no member that has it is elected",
-        {"Start any stopped member. If all are running, stop them, and see `troupectl salvage "
-         "--help`."});
+        {"Start any stopped member. After a power cut or a full disk, wait for ten election "
+         "timeouts. If this lasts while all run, stop them, and see `troupectl salvage --help`."});
   else if (cluster.leader() == 0)
     add(cluster, "no_leader", Finding::CRITICAL, "There is no leader",
         {"An election normally ends within seconds. If not, check the members' logs, for example "

@@ -162,9 +162,7 @@ troupepb::ClusterStatus status_from_members(client& server) {
   return cluster;
 }
 
-} // namespace
-
-troupepb::ClusterStatus fetch_cluster_status(context& it) {
+troupepb::ClusterStatus status_from_any_endpoint(context& it) {
   try {
     auto cluster = call_diagnostics(it.client());
     return cluster ? *std::move(cluster) : status_from_members(it.client());
@@ -177,6 +175,29 @@ troupepb::ClusterStatus fetch_cluster_status(context& it) {
       return *std::move(cluster);
     throw;
   }
+}
+
+} // namespace
+
+troupepb::ClusterStatus fetch_cluster_status(context& it) {
+  auto cluster = status_from_any_endpoint(it);
+  const auto options = it.connection();
+  if (cluster.failures_tolerated() >= 0 || options.endpoints.size() < 2)
+    return cluster;
+  // That member may be cut off from a working majority.
+  std::vector<std::future<std::optional<member_probe>>> probes;
+  for (const auto& endpoint : options.endpoints) {
+    auto one = options;
+    one.endpoints = {endpoint};
+    probes.push_back(std::async(std::launch::async, probe_member, one));
+  }
+  for (auto& each : probes) {
+    const auto probe = each.get();
+    if (probe && probe->cluster && probe->cluster->failures_tolerated() >= 0
+        && probe->cluster->header().cluster_id() == cluster.header().cluster_id())
+      return *probe->cluster;
+  }
+  return cluster;
 }
 
 } // namespace troupe::ctl

@@ -81,6 +81,21 @@ class Members(StatusCase):
         second.arguments += self.commands("no_quorum")[0][2:]
         self.expect(self.enterContext(second))
 
+    def test_with_all_endpoints_a_cut_off_member_does_not_speak_for_the_cluster(self):
+        members = self.cluster(3)
+        lonely = members[2]
+        lonely.kill()
+        # With only a TLS listener, it neither accepts nor dials plaintext peers.
+        lonely.arguments += [f"--listen-peer-urls={lonely.peer_url.replace('http', 'https')}", "--peer-auto-tls"]
+        lonely.start()
+        self.addCleanup(lonely.kill)
+        self.expect(lonely, "no_quorum", "member_down", code=1)
+        self.expect(members[0], "member_down", code=1)
+        self.flags = [f"--endpoints={member.url}" for member in members[:2]]
+        for _ in range(10):  # the first endpoint is chosen at random
+            self.assertNotIn("No quorum", (screen := self.run_ctl(lonely, "status").stdout))
+            self.assertIn(f"{lonely.name} is unreachable", screen)
+
     def test_distant_members_need_a_longer_election_timeout(self):
         with delayed(founding(2, sys.argv[2], self.directory), 110) as members, members:
             own, other = self.expect(members[0], "short_election_timeout")["members"]
