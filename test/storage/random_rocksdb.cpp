@@ -114,12 +114,13 @@ random_rocksdb::~random_rocksdb() = default;
 
 rocksdb_options random_rocksdb::draw(std::mt19937_64& random) {
   rocksdb_options options{.memory_bytes = std::size_t{2} << (20 + random() % 5),
-                          .write_buffer_bytes = std::size_t{1} << (20 + random() % 3),
+                          .write_buffer_bytes = std::size_t{128} << (10 + random() % 5),
                           .background_jobs = 2 + static_cast<int>(random() % 3),
                           .skiplist_memtable = random() % 5 == 0,
                           .manifest_bytes = std::uint64_t{4} << (10 + random() % 11),
                           .yields_to_writes = random() % 4 == 0};
-  const std::size_t memtable_bytes = std::size_t{64} << (10 + random() % 5);
+  // Only the common limit may seal memtables: the engine's markers depend on that.
+  const std::size_t arena_bytes = options.write_buffer_bytes / 32;
   const std::uint64_t file_bytes = std::uint64_t{2} << (10 + random() % 7);
   const std::uint64_t blob_bytes = std::uint64_t{64} << (2 * (random() % 4));
   const auto level_ratio = static_cast<double>(2 + random() % 3);
@@ -129,8 +130,7 @@ rocksdb_options random_rocksdb::draw(std::mt19937_64& random) {
     const auto files = std::make_shared<faulty_files>(database.env->GetFileSystem(), *this);
     database.env = environments_.emplace_back(rocksdb::NewCompositeEnv(files)).get();
     for (auto& [family_name, each] : families) {
-      each.write_buffer_size = memtable_bytes;
-      each.arena_block_size = memtable_bytes / 16;
+      each.arena_block_size = arena_bytes;
       each.target_file_size_base = file_bytes;
       each.max_bytes_for_level_base = 2 * file_bytes;
       each.max_bytes_for_level_multiplier = level_ratio;
