@@ -42,7 +42,7 @@ def download(listing: Path, archive: Path, work: Path) -> None:
     output_of(*apt, "update", "--error-on=any")
     command = [*apt, "source", "--download-only", "--only-source", *sorted(map("=".join, sources))]
     if subprocess.run(command, cwd=work / "files", stdout=sys.stderr).returncode:
-        sys.exit("sources.py: a download failed. If Debian has replaced that version, run `apt-get upgrade` and pack again.")
+        sys.exit("sources.py: a download failed. If that version is outdated, run `apt-get upgrade` and pack again.")
     shutil.copy(listing, work / "files")
     with tarfile.open(archive, "w") as tar:
         tar.add(work / "files", archive.stem)

@@ -8,7 +8,7 @@ extern "C" unsigned crc32_iscsi(unsigned char* /*bytes*/, int /*size*/, unsigned
   return ~0U;
 }
 
-// NOLINTNEXTLINE(readability-non-const-parameter): libFuzzer's signature
+// NOLINTNEXTLINE(readability-non-const-parameter,readability-identifier-naming): libFuzzer's
 extern "C" int LLVMFuzzerInitialize(int* argc, char*** argv) {
   for (int i = 1; i < *argc; ++i)
     if (const std::filesystem::path directory{(*argv)[i]}; is_directory(directory)) {

@@ -4,7 +4,8 @@
 #include <csignal>
 #include <unistd.h>
 
-extern "C" void __gcov_dump(); // NOLINT(bugprone-reserved-identifier): gcov's interface
+// NOLINTNEXTLINE(bugprone-reserved-identifier,readability-identifier-naming): gcov's interface
+extern "C" void __gcov_dump();
 
 namespace {
 

@@ -146,7 +146,7 @@ class Installed(Installation):
             self.configure(HERE / "consumer", self.find_it, f"-DRocksDB_DIR={self.directory}")
 
         for version in ("8.1.0", "8.3.2", "10.6.0"):
-            with self.subTest(version), self.assertRaisesRegex(AssertionError, rf"RocksDB\s+before[^(]*\(found\s+{version}"):
+            with self.assertRaisesRegex(AssertionError, rf"RocksDB\s+before[^(]*\(found\s+{version}"):
                 configure_with(version)
         for version in ("8.3.3", "10.5.1"):
             configure_with(version)

@@ -39,7 +39,8 @@ class Sources(unittest.TestCase):
         result = self.download("1-1")
         self.assertEqual(result.returncode, 0, result.stderr)
         with tarfile.open(self.archive) as tar:
-            self.assertEqual(tar.getnames()[1:], ["troupe-sources/bundled-packages.txt", "troupe-sources/glibc_1-1.dsc"])
+            self.assertEqual(tar.getnames()[1:],
+                             ["troupe-sources/bundled-packages.txt", "troupe-sources/glibc_1-1.dsc"])
             self.assertEqual(tar.extractfile("troupe-sources/glibc_1-1.dsc").read(), b"1-1")
 
     def test_archives_the_bundled_version_and_not_the_newest(self):

@@ -258,7 +258,8 @@ private:
       return check_reads(*view, state, is_fresh, keys_only);
     const auto first = std::max<std::int64_t>(revision_in(state), 1);
     if (const auto kind = pick(3); kind == 0)
-      check_events(*view, first, std::min<std::int64_t>(first - 1 + pick(50), state.revision));
+      check_events(*view, first,
+                   std::min(first - 1 + static_cast<std::int64_t>(pick(50)), state.revision));
     else if (kind == 1)
       check_changes(*view, first);
     else

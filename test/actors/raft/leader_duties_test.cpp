@@ -27,9 +27,8 @@ struct driven_leader {
 
   explicit driven_leader(const configuration& members = members_of({us, second, third}),
                          core_config config = {})
-      : core{replica{with_id(std::move(config)),
-                     {.hard = {.term = {2}, .voted_for = us}, .membership = members},
-                     1}} {
+      : core{replica{
+          with_id(config), {.hard = {.term = {2}, .voted_for = us}, .membership = members}, 1}} {
     for (const auto& [id, member] : members.members)
       peers[id];
     take(core.start());
