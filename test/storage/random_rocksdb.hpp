@@ -7,11 +7,8 @@
 #include <cstdint>
 #include <memory>
 #include <random>
+#include <rocksdb/env.h>
 #include <vector>
-
-namespace rocksdb {
-class Env;
-} // namespace rocksdb
 
 namespace troupe::storage {
 
