@@ -7,7 +7,7 @@
 
 namespace troupe {
 
-/// Why a member is degraded, by rising severity. docs/operate/monitoring.md has the thresholds.
+/// Why a member is degraded, by rising severity. docs/operate/failures.md has the thresholds.
 enum class health_cause : std::uint8_t {
   none,
   flush_stalled,
