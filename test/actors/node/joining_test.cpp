@@ -103,7 +103,7 @@ TEST_F(joining_test, an_emptied_data_directory_is_recognised_checklist_36) {
   started.push_back({ours, "n3"});
   const auto judged = judge();
   EXPECT_TRUE(!judged.invited && judged.final);
-  EXPECT_THAT(judged.why, HasSubstr("etcdctl member remove 4"));
+  EXPECT_THAT(judged.why, HasSubstr("troupectl member replace 4"));
   EXPECT_TRUE(judge(data_identity{{7}, ours, true}).invited) << "it has its data";
 }
 

@@ -138,15 +138,14 @@ class LoneMember(Case):
 
 
 class Members(Case):
-    def test_a_member_without_its_log_or_its_directory_is_added_again(self):
+    def test_a_member_without_its_log_or_its_directory_is_replaced(self):
         leader, member, _ = self.cluster(3)
         member.kill()
         shutil.rmtree(member.data_dir / "log")
         self.advice(member, "is missing from .*with an empty data directory")
         shutil.rmtree(member.data_dir)
-        command = self.advice(member, r"already been bootstrapped.*\(etcdctl (member remove \w+)\)")[1]
+        command = self.advice(member, r"already been bootstrapped.*\(troupectl (member replace \w+)\)")[1]
         eventually(leader, *command.split())
-        eventually(leader, "member", "add", member.name, f"--peer-urls={member.peer_url}")
         self.assert_joins_empty(member)
 
     def test_a_member_with_a_damaged_log_is_replaced(self):
