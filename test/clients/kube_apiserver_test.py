@@ -160,10 +160,10 @@ class RollingRestarts(ApiServerCase):
 
 class Upgrade(ApiServerCase):
     def setUp(self):
-        self.program = str(previous_release.build("9f5564c5") / "troupe")
+        self.program = str(previous_release.build("1493b2a5") / "troupe")
         super().setUp()
 
-    def test_loses_no_update_and_no_event(self):
+    def test_fails_no_update_and_loses_no_event(self):
         updater = self.updater("a")
         watch = self.watch(self.get(CONFIG_MAPS)["metadata"]["resourceVersion"])
         with Repeater(updater, 0.02) as updates:
@@ -174,10 +174,10 @@ class Upgrade(ApiServerCase):
                 updates.await_progress()
             self.members[0].wait_for_feature_level()
             updates.await_progress()
-        print(f"{updates.acknowledged} updates, the slowest in {updates.slowest:.2f} s; errors: {updates.errors}")
-        # The earlier release may fail the calls that it holds when it stops.
+        print(f"{updates.acknowledged} updates, the slowest in {updates.slowest:.2f} s")
+        self.assertEqual(updates.errors, [])
         applied = len(self.get(f"{CONFIG_MAPS}/a")["data"]["k"]) - 1
-        self.assertIn(applied - updates.acknowledged, range(len(updates.errors) + 1))
+        self.assertEqual(applied, updates.acknowledged)
         sizes = [len(json.loads(watch.readline())["object"]["data"]["k"]) for _ in range(applied)]
         self.assertEqual(sizes, list(range(2, applied + 2)))
 

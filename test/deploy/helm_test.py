@@ -454,10 +454,10 @@ class Mistakes(Chart):
         self.assert_writes_survive()
 
 
-class Previous(Chart):
-    """Starts from the chart and the programs of the previous release."""
+class EarlierRelease(Chart):
+    """Starts from the chart and the programs of the release at COMMIT."""
 
-    COMMIT = "9f5564c5"
+    COMMIT = None
 
     @classmethod
     def setUpClass(cls):
@@ -475,6 +475,19 @@ class Previous(Chart):
         self.start_writer()
         return self.wait_for_members(self.values.get("replicas", 3))
 
+
+class Outdated(EarlierRelease):
+    COMMIT = "9f5564c5"
+
+    def test_the_restore_script_refuses_a_chart_that_cannot_restore(self):
+        self.install_previous()
+        self.assert_refused(RESTORE_BACKUP, "upgrade it first")
+        self.assert_writes_survive()
+
+
+class Previous(EarlierRelease):
+    COMMIT = "1493b2a5"
+
     def assert_upgrades_in_place(self, founded):
         def objects():
             kinds = "statefulset,deployment,service,pvc,pdb,serviceaccount,role,configmap"
@@ -490,7 +503,6 @@ class Previous(Chart):
         self.shell(block(PAGE, "generic troupe-s3"))
         self.set_values("backup:")
         founded = self.install_previous()
-        self.assert_refused(RESTORE_BACKUP, "upgrade it first")
         self.assert_upgrades_in_place(founded)
         self.wait_for_backup("s3://backups/prod")
 

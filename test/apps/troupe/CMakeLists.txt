@@ -29,7 +29,7 @@ set(steps SCRIPT operator_steps_test.py ARGUMENTS $<TARGET_FILE:troupe> $<TARGET
 troupe_python_test(troupe_operator_steps ${steps} Directory Force
   Pair.test_undo_at_the_witness_lets_no_stale_member_lead WAITS COST 20)
 troupe_python_test(troupe_operator_steps_long ${steps} Pair Witness LABELS long TIMEOUT 1200)
-troupe_python_test(pair_upgrade_from_9f5564c5 ${steps} Upgrade LABELS release SERIAL TIMEOUT 7200)
+troupe_python_test(pair_upgrade ${steps} Upgrade LABELS release SERIAL TIMEOUT 7200)
 troupe_python_test(troupe_tls_cluster SCRIPT tls_cluster_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS COST 20)
 troupe_python_test(troupe_v3_discovery SCRIPT v3_discovery_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS COST 20)
 troupe_python_test(troupe_srv_discovery SCRIPT srv_discovery_test.py
