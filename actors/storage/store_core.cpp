@@ -102,6 +102,7 @@ void store_core::share_auth_state(std::shared_ptr<auth::shared_auth_state> share
 void store_core::count_in(metrics::meter meter, std::chrono::nanoseconds slow) {
   meter_ = std::move(meter);
   slow_ = slow;
+  meter_->apply.applied_index.set(static_cast<std::int64_t>(store_.applied().index.value));
   meter_->alarms.note(raised_);
   meter_->alarms.note(alarms_.all());
 }

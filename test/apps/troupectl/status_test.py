@@ -81,6 +81,20 @@ class Members(StatusCase):
         second.arguments += self.commands("no_quorum")[0][2:]
         self.expect(self.enterContext(second))
 
+    def test_a_member_that_restarts_without_a_quorum_does_not_lag(self):
+        survivor, *others = self.cluster(3)
+        self.assertEqual(self.run_ctl(survivor, "put", "k", "v").returncode, 0)
+        for member in others:
+            member.kill()
+        survivor.signal(signal.SIGTERM)
+        self.assertEqual(survivor.wait_end(), 0)
+        survivor.start()
+        self.addCleanup(survivor.kill)
+        status = self.expect(survivor, "no_quorum", "member_down", code=1)
+        (own,) = [member for member in status["members"] if member["state"] == "OK"]
+        self.assertGreater(int(own["applied_index"]), 0)
+        self.assertEqual(own["lag"], "0")
+
     def test_with_all_endpoints_a_cut_off_member_does_not_speak_for_the_cluster(self):
         members = self.cluster(3)
         lonely = members[2]
