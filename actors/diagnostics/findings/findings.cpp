@@ -198,7 +198,8 @@ void check_quorum(ClusterStatus& cluster) {
     add(
       cluster, "all_damaged", Finding::CRITICAL, "No reachable member has an undamaged store",
       {"They repair each other if each record is intact on one of them. Start any stopped member. "
-       "If this lasts, stop all, and see `troupectl salvage --help`."});
+       "Pause the writers, because a write to a key that all have lost stops the cluster. If this "
+       "lasts, stop all members, and see `troupectl salvage --help`."});
   else if (cluster.leader() == 0
            && highest(cluster, &MemberStatus::lacks_log_tail).lacks_log_tail())
     add(cluster, "log_tail_lost", Finding::CRITICAL,
@@ -250,7 +251,10 @@ void check_contact(ClusterStatus& cluster, const MemberStatus& member) {
     add(cluster, "member_unstarted",
         member.learner() && !member.awaits_promotion() ? Finding::WARNING : Finding::DEGRADED,
         member, "was added but has not started",
-        or_change(cluster, "Start it.", "If it is not needed:", "remove", member));
+        or_change(cluster,
+                  "Start it. If it runs, read its log first: it may hold the data of an earlier "
+                  "cluster.",
+                  "If it is not needed:", "remove", member));
   else if (member.state() == MemberStatus::SILENT)
     add(cluster, "member_silent", Finding::DEGRADED, member,
         "is connected but does not report its status",
@@ -268,8 +272,8 @@ void check_files(ClusterStatus& cluster, const MemberStatus& member) {
       {cluster.members_size() > 1
          ? "It serves what it can read, and repairs itself from another member once its disk has "
            "room for a second copy. Its log names the file. Check its disk."
-         : "Reads of the damaged part fail. Its log names the file. Check its disk, and restore a "
-           "backup or see `troupectl salvage --help`."});
+         : "Reads of the damaged part fail, and a write to it stops the member. Its log names the "
+           "file. Check its disk, and restore a backup or see `troupectl salvage --help`."});
   if (member.damaged_log_files() > 0)
     add(
       cluster, "log_damaged", Finding::WARNING, member, "has a damaged Raft log segment",

@@ -92,7 +92,7 @@ void refuse_if_bootstrapped(const node_config& config, member_id own, const desc
     "--initial-cluster-state existing",
     own.value, config.data_dir.string(),
     now->contains(own)
-      ? fmt::format("replace it (troupectl member replace {:x})", own.value)
+      ? fmt::format("replace it (troupectl member replace {:x}), which needs a quorum,", own.value)
       : std::string{"add it again (etcdctl member add)"})};
 }
 
@@ -167,7 +167,7 @@ judged_answer judge_answer(const node_config& config, const description_v1& said
   if (!known && has_run(said, id))
     return refused(fmt::format("member {0:x} of {1} has run before, but {2} holds no data: its log "
                                "and votes are lost. Bring its data directory back, or replace it "
-                               "(troupectl member replace {0:x})",
+                               "(troupectl member replace {0:x}), which needs a quorum",
                                id.value, cluster, config.data_dir.string()),
                    true);
   if (const auto other = namesake(config, *now, said, id); other != member_id{})
