@@ -16,6 +16,7 @@ A server dies with its parent, however that ends. Its log is `directory`/log.
 
 import collections
 import contextlib
+import http.client
 import itertools
 import os
 import pathlib
@@ -392,10 +393,10 @@ class Server:
         return sum(float(value) for value in values)
 
     def polled_metric(self, name):
-        """Like metric(), but 0 while the server does not respond, as when it installs a snapshot."""
+        """Like metric(), but 0 while the server does not respond: it installs a snapshot, or speaks only gRPC."""
         try:
             return self.metric(name)
-        except OSError:
+        except (OSError, http.client.HTTPException):
             return 0.0
 
     def is_leader(self):
