@@ -131,6 +131,14 @@ class Programs:
             yield server
 
 
+def _server_command(command: str) -> str:
+    """Resolves a relative path. The script reports a missing program, if it needs that."""
+    try:
+        return absolute(command)
+    except UsageError:
+        return command
+
+
 def parser(description):
     """An argument parser with what every measurement needs."""
     build = ROOT / "build" / "release"
@@ -138,7 +146,10 @@ def parser(description):
         description=description, formatter_class=argparse.RawDescriptionHelpFormatter
     )
     result.add_argument(
-        "--server", default=str(build / "apps/troupe/troupe"), help="command of the node to measure"
+        "--server",
+        type=_server_command,
+        default=str(build / "apps/troupe/troupe"),
+        help="command of the node to measure",
     )
     result.add_argument("--load", default=str(build / "apps/troupe-bench/troupe-bench"))
     result.add_argument(
