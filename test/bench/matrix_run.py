@@ -34,7 +34,7 @@ def cluster(
 ) -> Iterator[Cluster]:
     """Starts a cluster on empty directories and yields its members once one of them leads. `ca` enables mutual TLS."""
     with measure.work_directory(parent) as work, contextlib.ExitStack() as stack:
-        members = founding(size, shlex.split(command), work, SERVER_FLAGS + flags, authority=ca)
+        members = founding(size, shlex.split(measure.absolute(command)), work, SERVER_FLAGS + flags, authority=ca)
         if round_trip_ms:
             stack.enter_context(delayed(members, round_trip_ms))
         stack.enter_context(members).leader()

@@ -127,16 +127,8 @@ class Programs:
     @contextlib.contextmanager
     def server(self, command):
         """A server on an empty data directory; both are gone afterwards."""
-        with work_directory(self._directory) as work, Server(shlex.split(command), work) as server:
+        with work_directory(self._directory) as work, Server(shlex.split(absolute(command)), work) as server:
             yield server
-
-
-def _server_command(command: str) -> str:
-    """Resolves a relative path. The script reports a missing program, if it needs that."""
-    try:
-        return absolute(command)
-    except UsageError:
-        return command
 
 
 def parser(description):
@@ -146,10 +138,7 @@ def parser(description):
         description=description, formatter_class=argparse.RawDescriptionHelpFormatter
     )
     result.add_argument(
-        "--server",
-        type=_server_command,
-        default=str(build / "apps/troupe/troupe"),
-        help="command of the node to measure",
+        "--server", default=str(build / "apps/troupe/troupe"), help="command of the node to measure"
     )
     result.add_argument("--load", default=str(build / "apps/troupe-bench/troupe-bench"))
     result.add_argument(
@@ -199,6 +188,6 @@ def run(main):
     """Calls main() and turns failures into a message and exit status 2."""
     try:
         sys.exit(main())
-    except (ServerFailed, LoadFailed) as failure:
+    except (ServerFailed, LoadFailed, UsageError) as failure:
         print(f"FAILED: {failure}", file=sys.stderr)
         sys.exit(2)
