@@ -11,7 +11,6 @@
 #include <array>
 #include <boost/algorithm/string/predicate.hpp>
 #include <caf/actor_cast.hpp>
-#include <caf/after.hpp>
 #include <caf/io/middleman.hpp>
 #include <caf/io/scribe.hpp>
 #include <caf/scoped_actor.hpp>
@@ -50,8 +49,10 @@ void describe(caf::actor_system& system, connection opened, std::chrono::millise
     self->send(session, request);
     self->request(session, patience, describe_v1{})
       .receive([&](const description_v1& answer) { result.description = answer; }, failed);
+    // A marker ends the wait: after caf::after, CAF leaks an actor that skipped a stale timeout.
+    self->send(self, caf::tick_atom_v);
     self->receive([&](const rejoin_status_v1& status) { result.status = status; },
-                  caf::after(std::chrono::seconds{0}) >> [] {});
+                  [](caf::tick_atom) {});
   }
   line->hang_up();
 }

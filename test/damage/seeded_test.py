@@ -162,7 +162,7 @@ class Seeded(DamageCase):
         is_minority = 2 * len(victims) < len(members)
         down = victims if is_minority and self.rng.random() < 0.5 else members
         for member in down if mode == "stopped" else ():
-            self.assertEqual(member.stop(), 0)
+            self.assertEqual(member.stop(), 0, member.log_tail(80))
         if mode == "killed":
             down.kill()
         struck = [self.strike(member) for member in victims]
