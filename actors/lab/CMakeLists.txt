@@ -6,6 +6,4 @@ troupe_library(troupe_lab ACTORS COLD
 if(TROUPE_SANITIZE MATCHES undefined)
   # CAF's inline mailbox code downcasts the sentinel of an empty queue.
   set_source_files_properties(core/simulation.cpp PROPERTIES COMPILE_OPTIONS -fno-sanitize=vptr)
-  # For a spawn without arguments, CAF binds a reference to a null pointer to an empty tuple.
-  set_source_files_properties(store/actor_loop.cpp PROPERTIES COMPILE_OPTIONS -fno-sanitize=null)
 endif()

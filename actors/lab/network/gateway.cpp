@@ -34,17 +34,19 @@ caf::message to_message(packet outgoing) {
 
 caf::actor spawn_gateway(caf::actor_system& system, std::string identity,
                          std::function<void(const packet&)> receive) {
-  return system.spawn<caf::hidden>([identity = std::move(identity), receive = std::move(receive)](
-                                     caf::event_based_actor* self) -> caf::behavior {
+  const auto behavior = [identity = std::move(identity)](
+                          caf::event_based_actor* self,
+                          const std::function<void(const packet&)>& deliver) -> caf::behavior {
     self->set_default_handler(caf::drop);
     return {
       [identity](identify_atom) { return identity; },
-      [receive](packet_atom, node_id from, node_id to, std::uint8_t kind, std::uint64_t request,
+      [deliver](packet_atom, node_id from, node_id to, std::uint8_t kind, std::uint64_t request,
                 std::vector<char>& payload) {
-        receive({from, to, static_cast<packet_kind>(kind), request, std::move(payload)});
+        deliver({from, to, static_cast<packet_kind>(kind), request, std::move(payload)});
       },
     };
-  });
+  };
+  return system.spawn<caf::hidden>(behavior, std::move(receive));
 }
 
 } // namespace troupe::lab::detail

@@ -95,7 +95,7 @@ bool process_host::stop(std::chrono::seconds timeout) {
 }
 
 void process_host::on_worker(std::function<void()> task) {
-  system_->spawn<caf::hidden>([task = std::move(task)] { task(); });
+  system_->spawn<caf::hidden>([](const std::function<void()>& run) { run(); }, std::move(task));
 }
 
 void process_host::after_step() {

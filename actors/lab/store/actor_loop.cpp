@@ -20,12 +20,13 @@ public:
   explicit actor_loop(caf::actor_system& system) : system_{system} {}
 
   void start() {
-    actor_ = system_.spawn([weak = weak_from_this()](caf::event_based_actor* self) {
+    const auto behavior = [](caf::event_based_actor* self, const std::weak_ptr<actor_loop>& weak) {
       return caf::behavior{[self, weak](caf::tick_atom) {
         if (const auto loop = weak.lock())
           loop->run_round(*self);
       }};
-    });
+    };
+    actor_ = system_.spawn(behavior, weak_from_this());
   }
 
   void post(task work) override {
