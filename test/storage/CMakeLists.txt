@@ -1,9 +1,9 @@
-set(walk_sources engine_machine.cpp random_rocksdb.cpp store_model.cpp store_walk.cpp)
+set(walk_sources engine_machine.cpp random_rocksdb.cpp store_model.cpp store_walk.cpp tsan_suppressions.cpp)
 troupe_test(storage_test
   SOURCES *_test.cpp ${walk_sources} split_tables.cpp UNITS etcd
     ALONE count_index_test.cpp posix_file_system_test.cpp store_walk.cpp
   LINKS troupe_etcd_files troupe_sim_core SWEEPS COST 100 TIMEOUT 1200)
-troupe_test_program(engine_writer SOURCES engine_writer.cpp LINKS troupe_storage)
+troupe_test_program(engine_writer SOURCES engine_writer.cpp tsan_suppressions.cpp LINKS troupe_storage)
 target_compile_definitions(storage_test PRIVATE ENGINE_WRITER="$<TARGET_FILE:engine_writer>")
 add_dependencies(storage_test engine_writer)
 

@@ -43,8 +43,12 @@ TEST(write_throttle, without_compactions_writes_are_delayed_and_not_stopped) {
     write(1);
     store.flush();
   }
-  for (int i = 0; i < 100 && store.statistics().stall_time.count() == 0; ++i)
+  // Each further file lowers the rate, until even a slow machine has to wait.
+  for (int files = 0; files < 40 && store.statistics().stall_time.count() == 0; ++files) {
+    store.flush();
     write(128 << 10);
+    write(128 << 10);
+  }
   EXPECT_GT(store.statistics().stall_time.count(), 0);
   EXPECT_EQ(store.statistics().stall, write_stall::delayed);
   EXPECT_EQ(delays, 1);
