@@ -7,9 +7,14 @@
 #include <caf/actor_system_config.hpp>
 #include <caf/io/middleman.hpp>
 #include <caf/io/network/default_multiplexer.hpp>
+#include <caf/io/network/event_handler.hpp>
 #include <caf/scheduler/abstract_coordinator.hpp>
+#include <cerrno>
 #include <deque>
 #include <mutex>
+#include <sys/epoll.h>
+#include <sys/eventfd.h>
+#include <system_error>
 #include <utility>
 #include <vector>
 
@@ -17,12 +22,34 @@ namespace troupe::inlining {
 
 namespace {
 
-/// Does nothing. Written to CAF's pipe to end a blocking poll.
-class wake_up final : public caf::io::network::multiplexer::runnable {
+/// Ends a blocking poll. Its eventfd is edge-triggered and never read, which saves the system call
+/// that CAF's pipe needs for each wake-up.
+class poll_waker final : public caf::io::network::event_handler {
 public:
-  resume_result resume(caf::execution_unit*, std::size_t) override {
-    return done;
+  explicit poll_waker(caf::io::network::default_multiplexer& of)
+      : event_handler(of, ::eventfd(0, EFD_CLOEXEC)) {
+    if (fd() < 0)
+      throw std::system_error{errno, std::generic_category(), "cannot create an eventfd"};
   }
+
+  /// On the multiplexer's thread.
+  void start() {
+    // `add` queues the present mask plus EPOLLIN. Only a handler without a mask counts as new.
+    eventbf(static_cast<int>(EPOLLET));
+    backend().add(caf::io::network::operation::read, fd(), this);
+    eventbf(0);
+    backend().handle_internal_events();
+  }
+
+  void wake() const {
+    ::eventfd_write(fd(), 1);
+  }
+
+  void handle_event(caf::io::network::operation /*op*/) override {}
+
+  void removed_from_loop(caf::io::network::operation /*op*/) override {}
+
+  void graceful_shutdown() override {}
 };
 
 /// Keeps brokers and posted functions in queues of its own. CAF would resume them in the middle of
@@ -51,14 +78,15 @@ public:
       std::unique_lock lock{mutex_};
       remote_.push_back(job);
       if (std::exchange(sleeping_, false))
-        notifiers_.unlock_and(lock, [this] { default_multiplexer::exec_later(new wake_up); });
+        notifiers_.unlock_and(lock, [this] { waker_.wake(); });
     }
   }
 
   void run() override {
     run_queue woken{*this, kind_, *limits_of(system())};
     running_here = this;
-    while (num_socket_handlers() > 0) {
+    waker_.start();
+    while (num_socket_handlers() > 1) {
       poll_once(may_sleep());
       take_remote_jobs();
       run_jobs(woken);
@@ -119,8 +147,9 @@ private:
   std::mutex mutex_;
   /// Jobs from other threads. Guarded by `mutex_`, like `sleeping_`.
   std::vector<caf::resumable*> remote_;
-  /// The thread is in a blocking poll, and no `wake_up` is on its way.
+  /// The thread is in a blocking poll, and no wake-up is on its way.
   bool sleeping_ = false;
+  poll_waker waker_{*this};
   notifier_count notifiers_;
 };
 
