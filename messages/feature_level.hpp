@@ -5,7 +5,7 @@
 namespace troupe {
 
 /// The highest cluster feature level that this release supports. Every cluster starts at level 0.
-inline constexpr std::uint32_t supported_feature_level = 9;
+inline constexpr std::uint32_t supported_feature_level = 10;
 
 /// The level from which users, roles and authentication may be used.
 inline constexpr std::uint32_t auth_feature_level = 2;
@@ -36,5 +36,8 @@ inline constexpr std::uint32_t grant_replacement_feature_level = 9;
 
 /// The level from which a full prefix takes the writes that are needed to empty it.
 inline constexpr std::uint32_t quota_drain_feature_level = 9;
+
+/// The level from which no segment of the Raft log is named `*.log`, as release 0.6 needs them.
+inline constexpr std::uint32_t segment_name_feature_level = 10;
 
 } // namespace troupe

@@ -395,6 +395,8 @@ struct applied {
   std::chrono::nanoseconds response_time{0};
   /// The store is small enough to let Kubernetes update objects during NOSPACE.
   bool has_space_reserve = false;
+  /// The last entry that storage has replaced by an empty one. A copy in memory is outdated.
+  log_index voided;
 };
 
 /// To member: append these, in this order. The leader may delay or refuse each of them; a

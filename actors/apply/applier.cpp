@@ -252,6 +252,10 @@ applier_actor::behavior_type applier_behavior(applier_actor::stateful_pointer<ap
       host.carry_out(std::move(out));
       host.schedule_batch();
     },
+    [=](store_flushed) {
+      self->state.host->core.poll();
+      self->state.host->schedule_batch();
+    },
     [=](const propose_refused& refused) {
       apply_output out;
       self->state.host->core.refuse(refused, out);

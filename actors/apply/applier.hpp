@@ -95,7 +95,7 @@ using applier_actor = caf::typed_actor<
   // From the store actor: the outcome of the batch in flight.
   caf::reacts_to<store_result>,
   // From the store keeper.
-  caf::reacts_to<quota::scan_result>,
+  caf::reacts_to<quota::scan_result>, caf::reacts_to<store_flushed>,
   // From the present role: refused before the log, so not executed.
   caf::reacts_to<propose_refused>,
   // From the service: who waits for which proposal.

@@ -136,6 +136,11 @@ public:
   /// the previous entry left a backlog. Call it after `on_tick`.
   void propose_v2_expiry(std::int64_t unix_nanoseconds, apply_output& out);
 
+  /// Asks the store for its status with the next batch, even if that is empty.
+  void poll() {
+    poll_due_ = !skipped_;
+  }
+
   /// The applied and the flushed entry, as of the last result.
   applied progress() const {
     auto result =

@@ -7,6 +7,7 @@
 #include "actors/runtime/callbacks/lifecycle_callbacks.hpp"
 #include "actors/runtime/log/log.hpp"
 #include "actors/runtime/resources/descriptor_limit.hpp"
+#include "storage/fs/standard_streams.hpp"
 
 #include <future>
 #include <mutex>
@@ -83,6 +84,7 @@ struct relay::parts {
 
 std::unique_ptr<relay> relay::launch(relay_config config) try {
   relays::check_config(config);
+  reserve_standard_streams();
   raise_descriptor_limit();
   auto parts = std::make_unique<relay::parts>(config);
   parts->run_on_loop([&] {

@@ -6,6 +6,7 @@
 #include "storage/fs/crc32c.hpp"
 #include "storage/storage_error.hpp"
 
+#include <filesystem>
 #include <optional>
 #include <span>
 #include <utility>
@@ -72,6 +73,9 @@ void prepare(sender_pointer self) {
   auto& host = *self->state.host;
   try {
     host.files->remove(host.directory);
+    // A checkpoint needs a new directory, and this one has another program's files.
+    if (std::error_code missing; std::filesystem::exists(host.directory, missing))
+      host.files->remove(host.directory += std::string{"/"} + storage::outgoing_name);
     const auto at = host.store.checkpoint(host.directory);
     const auto recorded =
       host.stored_files ? host.stored_files() : std::vector<storage::stored_file>{};

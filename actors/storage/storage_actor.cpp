@@ -5,6 +5,7 @@
 #include "actors/runtime/resources/thread_name.hpp"
 #include "actors/scheduler/has_mail.hpp"
 #include "actors/scheduler/thread_owner.hpp"
+#include "messages/feature_level.hpp"
 #include "messages/peer.hpp"
 #include "storage/storage_error.hpp"
 
@@ -109,6 +110,32 @@ void release_one(storage_pointer self) {
   hand_out_chore(self);
 }
 
+log_erasure erase(storage_pointer self, const erase_log& wanted) {
+  const auto& state = self->state;
+  auto& log = *state.config.log;
+  if (wanted.is_first)
+    log.begin_erasure();
+  release_one(self);
+  return {log.erasure_end(), state.releasing || log.has_files_to_remove()
+                               || state.needless.upto.index < log.erasure_end()};
+}
+
+// One batch cuts the log and writes its rest again, so a crash leaves either version whole.
+void make_void(raft_log& log, log_index index) {
+  auto entries = log.read(index, log.last().index + 1, UINT64_MAX);
+  entries.front().kind = entry_kind::term_start;
+  entries.front().payload = {};
+  log.append(std::nullopt, entries);
+}
+
+void keep_files(const storage_config& config) {
+  config.log->keep_files(config.meter->apply.feature_level.value() >= segment_name_feature_level);
+  if (const auto count = config.log->take_restored(); count > 0)
+    log::error("restored Raft log segments that another program had removed; keep cleanup jobs out "
+               "of the data directory",
+               {{"segments", std::uint64_t{count}}});
+}
+
 log_read read(const raft_log& log, const read_log& wanted) {
   if (wanted.after < log.before_first().index)
     return {wanted.to, log.before_first(), {}};
@@ -123,8 +150,22 @@ log_read read(const raft_log& log, const read_log& wanted) {
   }
 }
 
+/// Without its log, the memtables are the only copy of the newest acknowledged writes.
+void save_state_if_log_is_gone(const storage_config& config, const std::exception_ptr& cause) try {
+  try {
+    std::rethrow_exception(cause);
+  } catch (const missing_file&) {
+    if (config.save_state)
+      config.save_state();
+  }
+} catch (const std::exception&) { // NOLINT(bugprone-empty-catch): the caller reports the cause
+}
+
 storage_actor::behavior_type storage(storage_pointer self, const storage_config& config) {
-  self->set_exception_handler(failure_of);
+  self->set_exception_handler([self](std::exception_ptr& cause) {
+    save_state_if_log_is_gone(self->state.config, cause);
+    return failure_of(cause);
+  });
   name_own_thread(self, "troupe-log");
   self->link_to(config.member);
   self->state.config = config;
@@ -142,6 +183,12 @@ storage_actor::behavior_type storage(storage_pointer self, const storage_config&
     [=](write_collected) { write(self); },
     [=](close_if_idle) { close_or_wait(self); },
     [=](release_next) { release_one(self); },
+    [=](const erase_log& wanted) { return erase(self, wanted); },
+    [=](const void_entry& wanted) {
+      make_void(*self->state.config.log, wanted.index);
+      wanted.done();
+    },
+    [=](const tick&) { keep_files(self->state.config); },
     [=](const chore_done& done) {
       self->state.config.log->take_back(std::move(*done.what));
       hand_out_chore(self);

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "actors/runtime/counters/meter.hpp"
+#include "messages/clock.hpp"
 #include "messages/type_ids.hpp"
 #include "storage/raft_log/raft_log.hpp"
 
@@ -9,6 +10,7 @@
 #include <caf/typed_actor.hpp>
 #include <chrono>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <vector>
 
@@ -48,6 +50,25 @@ struct hold_log {
   log_index after{~std::uint64_t{0}};
 };
 
+/// From the store keeper, after a defragmentation: deletes the files of the log as far as the state
+/// and the other members allow. Repeated until the response is no longer busy.
+struct erase_log {
+  bool is_first = false;
+};
+
+struct log_erasure {
+  /// The state must be flushed up to this entry.
+  log_index upto;
+  bool is_busy = false;
+};
+
+/// From the store actor of a lone member: replaces an entry that it has refused by an empty one.
+struct void_entry {
+  log_index index;
+  /// Called when that is on disk.
+  std::function<void()> done;
+};
+
 /// Hosts the raft log of one member.
 using storage_actor = caf::typed_actor<
   // Collected; everything that waits at the same time shares one write and one sync. Then one
@@ -57,7 +78,10 @@ using storage_actor = caf::typed_actor<
   caf::reacts_to<release_log>,
   // Answered to member with one `log_read`.
   caf::reacts_to<read_log>, caf::reacts_to<write_collected>, caf::reacts_to<close_if_idle>,
-  caf::reacts_to<release_next>, caf::reacts_to<chore_done>, caf::reacts_to<hold_log>>;
+  caf::reacts_to<release_next>, caf::reacts_to<chore_done>, caf::reacts_to<hold_log>,
+  caf::replies_to<erase_log>::with<log_erasure>, caf::reacts_to<void_entry>,
+  // Every second: see `raft_log::keep_files`.
+  caf::reacts_to<tick>>;
 
 /// Hears what is on disk; in a node this is member.
 using log_reader_handle = caf::typed_actor<caf::reacts_to<persisted>, caf::reacts_to<log_read>>;
@@ -76,6 +100,9 @@ struct storage_config {
   log_retention kept;
   /// Null: storage does all by itself.
   log_keeper_actor keeper;
+  /// Flushes the state before the actor ends because its files are gone. May be null, and may
+  /// throw storage_error.
+  std::function<void()> save_state;
 };
 
 struct storage_state {
@@ -103,5 +130,8 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::storage::write_collected)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::storage::close_if_idle)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::storage::release_next)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::storage::hold_log)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::storage::erase_log)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::storage::log_erasure)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::storage::void_entry)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::storage::run_chore)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::storage::chore_done)

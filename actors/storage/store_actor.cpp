@@ -7,6 +7,7 @@
 #include "messages/bootstrap_record.hpp"
 #include "storage/storage_error.hpp"
 
+#include <caf/send.hpp>
 #include <utility>
 
 namespace troupe::apply {
@@ -38,8 +39,13 @@ store_actor::behavior_type store_behavior(store_actor::stateful_pointer<store_ac
   return {
     [=](execute_batch& request) {
       auto result = self->state.host->core.execute(std::move(request.batch));
+      if (result.is_abandoned)
+        return self->state.host->make_void({*result.voided, self->state.host->restart});
       if (result.members)
         save_bootstrap_id(*self->state.host, result.members->now);
+      if (result.voided)
+        return self->state.host->make_void(
+          {*result.voided, [to = request.reply_to, result] { caf::anon_send(to, result); }});
       const bool is_large = result.marks.size() > max_inline_entries;
       self->send(request.reply_to, std::move(result));
       if (auto* woken = inlining::run_queue::current(); woken != nullptr && is_large)

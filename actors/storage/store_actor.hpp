@@ -1,5 +1,6 @@
 #pragma once
 
+#include "actors/storage/storage_actor.hpp"
 #include "actors/storage/store_batch.hpp"
 #include "actors/storage/store_core.hpp"
 #include "messages/features.hpp"
@@ -32,6 +33,10 @@ struct store_host {
   /// Makes the cluster's bootstrap id durable; may be null. Called at the start, and before the
   /// result of a membership change is sent. @throws storage_error.
   std::function<void(bootstrap_id)> save_bootstrap_id;
+  /// These two are needed after `store_core::refuse_unreadable_writes`. The first sends its
+  /// argument to the storage actor. The second restarts the member within the process.
+  std::function<void(storage::void_entry)> make_void;
+  std::function<void()> restart;
 };
 
 struct store_actor_state {

@@ -127,6 +127,11 @@ struct store_result {
   std::optional<std::uint64_t> size_bytes;
   /// The database size when a client disarmed the alarm that this member's quota had raised.
   std::optional<std::uint64_t> disarmed_at_bytes;
+  /// The last executed entry, if it was refused because its keys are unreadable. It must become an
+  /// empty entry in the log before this result is used.
+  std::optional<log_index> voided;
+  /// That entry had begun to write. Nothing is committed, and the store must be opened again.
+  bool is_abandoned = false;
   /// The tail of the batch that was not executed. It must open the next batch.
   std::vector<batch_entry> remaining;
 };

@@ -10,6 +10,7 @@
 #include "messages/feature_level.hpp"
 #include "storage/auth/lease_access.hpp"
 #include "storage/auth/request_access.hpp"
+#include "storage/engine/read_error.hpp"
 #include "storage/mvcc/change_journal.hpp"
 #include "storage/requests/command_envelope.hpp"
 #include "storage/requests/command_parser.hpp"
@@ -117,7 +118,8 @@ store_status store_core::status() const {
                        .flushed = store_.flushed(),
                        .alarms = raised_,
                        .feature_level = store_.feature_level(),
-                       .response_time = response_time_},
+                       .response_time = response_time_,
+                       .voided = voided_},
           .revision = store_.revision(),
           .floor = store_.compacted(),
           .space_alarm = alarms_.space_alarm_of(identity_.member),
@@ -144,13 +146,15 @@ store_result store_core::execute(store_batch batch) {
   batch_time_ = {};
   for (auto& next : batch.entries) {
     if (store_.open_changes() >= max_batch_changes || v2_->pending_bytes() >= max_batch_v2_bytes
-        || batch_time_ >= max_batch_time) {
+        || batch_time_ >= max_batch_time || out.voided) {
       out.remaining.push_back({.what = std::move(next.what)});
       continue;
     }
     ensure(next.what.id.index == last.index + 1, "entries are applied in order, each once");
     last = next.what.id;
     execute_entry(next, out);
+    if (out.is_abandoned)
+      return out;
     out.marks.push_back(mark(last));
     std::optional<mvcc::change_journal::lineage> lineage;
     if (std::exchange(members_changed_, false)) {
@@ -239,7 +243,7 @@ void store_core::execute_entry(batch_entry& next, store_result& out) {
   txn_limit_ = envelope.txn_limit;
   const auto start = meter_.now();
   parsed_ = std::move(next.parsed);
-  auto answer = apply_command(*command, what.id, out);
+  auto answer = apply_or_void(*command, what, out);
   parsed_ = nullptr;
   const auto took = meter_.since(start);
   batch_time_ += took;
@@ -258,6 +262,28 @@ void store_core::execute_entry(batch_entry& next, store_result& out) {
   if (awaited_) {
     const bool after_removal = answer.error == errc::none && is_physical_compaction(*command);
     out.responses.push_back({counter, std::move(answer), after_removal, std::move(unencoded_)});
+  }
+}
+
+rpc_answer store_core::apply_or_void(const command& what, const entry& from, store_result& out) {
+  using enum command_kind;
+  const auto revision = store_.revision();
+  try {
+    return apply_command(what, from.id, out);
+  } catch (const storage::read_error& failure) {
+    const bool names_keys =
+      what.kind == put || what.kind == delete_range || what.kind == txn || what.kind == limited_txn;
+    if (!may_void_ || !names_keys || !identity_.proposed(from)
+        || stored_configuration(store_, identity_.cluster).everyone().size() > 1)
+      throw;
+    log::error(
+      "refused a write to keys that this member cannot read; see `troupectl salvage --help`",
+      {{"request", summary_of(what)}, {"error", failure.what()}});
+    out.voided = voided_ = from.id.index;
+    out.is_abandoned = store_.revision() != revision;
+    return refuse_with({}, errc::unhealthy,
+                       "etcdserver: this member cannot read the keys of this write from its disk; "
+                       "nothing was written. See its log");
   }
 }
 

@@ -47,6 +47,12 @@ public:
     max_response_bytes_ = bytes;
   }
 
+  /// Lets the only member of a cluster refuse its own writes to keys that it cannot read; see
+  /// `store_result::voided`. No other member has such an entry, and no client has its result.
+  void refuse_unreadable_writes() {
+    may_void_ = true;
+  }
+
   /// Sets `shared` now, and before each commit that changes users, roles or permissions.
   void share_auth_state(std::shared_ptr<auth::shared_auth_state> shared);
 
@@ -65,6 +71,7 @@ private:
   std::uint64_t database_size() const;
   void execute_entry(batch_entry& next, store_result& out);
   rpc_answer apply_command(const command& what, entry_id at, store_result& out);
+  rpc_answer apply_or_void(const command& what, const entry& from, store_result& out);
   /// Checks the caller of a command that names no keys.
   errc check_caller(const command& what) const;
   /// Checks the caller of a put, a delete or a transaction.
@@ -105,6 +112,8 @@ private:
   /// Never null.
   std::shared_ptr<v2::tree> v2_;
   std::size_t max_response_bytes_ = read::answer_room::largest_message;
+  bool may_void_ = false;
+  log_index voided_;
   metrics::meter meter_;
   std::chrono::nanoseconds slow_ = std::chrono::nanoseconds::max();
 

@@ -83,6 +83,26 @@ void scan_slice(keeper_pointer self) {
     continue_after_pause(self, begin, scan_quotas{});
 }
 
+/// Entries that are not committed after this many attempts keep their file until they are flushed.
+constexpr int max_erasure_attempts = 200;
+
+void erase_old_log(keeper_pointer self, const continue_erasure& work) {
+  self
+    ->request(self->state.host->erasers->log, caf::infinite, storage::erase_log{work.attempt == 0})
+    .then(
+      [self, work](const storage::log_erasure& erasure) {
+        auto& host = *self->state.host;
+        if (!erasure.is_busy || work.attempt == max_erasure_attempts)
+          return host.answer(work.calls, errc::none);
+        if (host.store.flushed().index < erasure.upto)
+          host.flush();
+        self->send(host.erasers->applier, store_flushed{});
+        self->delayed_send(self, std::chrono::milliseconds{10},
+                           continue_erasure{work.calls, work.attempt + 1});
+      },
+      [self, work](const caf::error&) { self->state.host->answer(work.calls, errc::not_serving); });
+}
+
 void begin_counting(keeper_pointer self) {
   if (!std::exchange(self->state.host->counting, true))
     self->send(self, refine_counts{});
@@ -130,14 +150,18 @@ errc store_keeper_host::compact(const std::function<void()>& work) {
 
 void store_keeper_host::remove(const floor_raised& raised) {
   const auto ratio = raised.when_removed.empty() ? usual_rewrite_ratio : physical_rewrite_ratio;
-  compact([&] {
+  const auto error = compact([&] {
     // The alarm also covers a rewrite that a restart interrupted or a backup held up.
     const bool all = raised.make_room || has_no_space_alarm(engine);
     const auto start = meter.now();
     if (const auto done = store.remove_history(all, ratio); done.floor > 0)
       report_compaction(*this, done, meter.since(start));
   });
-  edges.send(std::vector<rpc_answer>{raised.when_removed});
+  auto answers = raised.when_removed;
+  if (error != errc::none)
+    for (auto& each : answers)
+      each = refuse_with(each.call, error);
+  edges.send(std::move(answers));
 }
 
 void store_keeper_host::wait(const defragment& wanted) {
@@ -150,7 +174,7 @@ void store_keeper_host::wait(const defragment& wanted) {
   edges.send(std::move(refused));
 }
 
-void store_keeper_host::defragment_now() {
+errc store_keeper_host::defragment_now() {
   const auto size_before = engine.sizes().total();
   log::info("starting defragment", {{"current-db-size", size_before}});
   auto start = time->now();
@@ -159,14 +183,17 @@ void store_keeper_host::defragment_now() {
     compact([&] { meter->maintenance.compacted_versions.add(store.defragment().released.count); });
   meter->maintenance.defragmenting.set(0);
   meter->maintenance.defragment_duration.observe(time->now() - start);
-  const bool done = error == errc::none;
-  if (done)
+  if (error == errc::none)
     log::info("finished defragment", {{"took", time->now() - start},
                                       {"previous-db-size", size_before},
                                       {"current-db-size", engine.sizes().total()}});
+  return error;
+}
+
+void store_keeper_host::answer(const std::vector<call_id>& calls, errc error) {
   std::vector<rpc_answer> answers;
-  for (const auto& call : std::exchange(waiting, {}))
-    answers.push_back(done ? reply_with(call, {}) : refuse_with(call, error));
+  for (const auto& call : calls)
+    answers.push_back(error == errc::none ? reply_with(call, {}) : refuse_with(call, error));
   edges.send(std::move(answers));
 }
 
@@ -194,7 +221,15 @@ store_keeper_behavior(store_keeper_actor::stateful_pointer<store_keeper_state> s
         self->send(self, run_defragment{});
       host.wait(wanted);
     },
-    [=](run_defragment) { self->state.host->defragment_now(); },
+    [=](run_defragment) {
+      auto& host = *self->state.host;
+      const auto calls = std::exchange(host.waiting, {});
+      if (const auto error = host.defragment_now(); error != errc::none || !host.erasers)
+        host.answer(calls, error);
+      else
+        erase_old_log(self, {calls});
+    },
+    [=](const continue_erasure& work) { erase_old_log(self, work); },
     [=](const tick&) {
       auto& state = *self->state.host;
       state.flush_if_due();

@@ -2,6 +2,7 @@
 
 #include "actors/runtime/counters/meter.hpp"
 #include "actors/runtime/routing/answer_router.hpp"
+#include "actors/storage/storage_actor.hpp"
 #include "messages/clock.hpp"
 #include "messages/type_ids.hpp"
 #include "storage/engine/engine.hpp"
@@ -34,6 +35,21 @@ struct flush_wanted {};
 /// The keeper to itself: who asks for a defragmentation from now on asks for the next.
 struct run_defragment {};
 
+/// The keeper to itself: the next attempt to erase the log, after which these calls are answered.
+struct continue_erasure {
+  std::vector<call_id> calls;
+  int attempt = 0;
+};
+
+/// To the applier: the store was flushed, so more of the log can be released.
+struct store_flushed {};
+
+/// The actors that erase the log after a defragmentation.
+struct log_erasers {
+  storage::storage_actor log;
+  caf::typed_actor<caf::reacts_to<store_flushed>> applier;
+};
+
 /// The keeper to itself: the next slice of counting.
 struct refine_counts {};
 
@@ -54,17 +70,16 @@ struct flush_policy {
 /// Does what the store needs beside the applier, and what would keep the applier from applying:
 /// flushes, removal of history, counting. Blocks for long: outside of simulation it has a thread of
 /// its own.
-using store_keeper_actor =
-  caf::typed_actor<caf::reacts_to<floor_raised>, caf::reacts_to<flush_wanted>,
-                   caf::reacts_to<refine_counts>, caf::reacts_to<measure_quotas>,
-                   caf::reacts_to<scan_quotas>,
-                   // From the service: clients want all of the store rewritten. Those who come
-                   // while that is done share the next time.
-                   caf::reacts_to<defragment>, caf::reacts_to<run_defragment>,
-                   // Looks whether a flush is due; every second or so.
-                   caf::reacts_to<tick>,
-                   // Introduces an edge.
-                   caf::reacts_to<service::edge_joined>>;
+using store_keeper_actor = caf::typed_actor<
+  caf::reacts_to<floor_raised>, caf::reacts_to<flush_wanted>, caf::reacts_to<refine_counts>,
+  caf::reacts_to<measure_quotas>, caf::reacts_to<scan_quotas>,
+  // From the service: clients want all of the store rewritten. Those who come
+  // while that is done share the next time.
+  caf::reacts_to<defragment>, caf::reacts_to<run_defragment>, caf::reacts_to<continue_erasure>,
+  // Looks whether a flush is due; every second or so.
+  caf::reacts_to<tick>,
+  // Introduces an edge.
+  caf::reacts_to<service::edge_joined>>;
 
 struct store_keeper_host {
   /// Store and engine outlive the actor.
@@ -75,8 +90,9 @@ struct store_keeper_host {
   void flush();
   void remove(const floor_raised& raised);
   void wait(const defragment& wanted);
-  /// Answers everybody who waits for it.
-  void defragment_now();
+  /// Returns as `compact` does.
+  errc defragment_now();
+  void answer(const std::vector<call_id>& calls, errc error);
   /// Runs a compaction. Returns `disk_full` or `corrupt` if it fails for lack of room or at a
   /// damaged file; the store is then unchanged and usable.
   errc compact(const std::function<void()>& work);
@@ -94,6 +110,8 @@ struct store_keeper_host {
   measure_quotas measuring;
   service::answer_router edges;
   metrics::meter meter;
+  /// Filled in before the first call. If null, a defragmentation leaves the log alone.
+  std::shared_ptr<const log_erasers> erasers;
   /// Want a defragmentation; one more is refused.
   std::vector<call_id> waiting;
   static constexpr std::size_t max_waiting = 1000;
@@ -115,6 +133,8 @@ store_keeper_behavior(store_keeper_actor::stateful_pointer<store_keeper_state> s
 
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::apply::floor_raised)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::apply::flush_wanted)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::apply::continue_erasure)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::apply::store_flushed)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::apply::refine_counts)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::apply::run_defragment)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::apply::measure_quotas)

@@ -1,21 +1,13 @@
+#include "actors/runtime/resources/descriptor_limit.hpp"
 #include "apps/troupe-bench/scenarios/scenarios.hpp"
+#include "storage/fs/standard_streams.hpp"
 
 #include <cstdio>
 #include <exception>
-#include <sys/resource.h>
 
 namespace {
 
 using namespace troupe::bench;
-
-/// As many connections as the system lets us have.
-void raise_descriptor_limit() {
-  rlimit limit{};
-  if (getrlimit(RLIMIT_NOFILE, &limit) != 0)
-    return;
-  limit.rlim_cur = limit.rlim_max;
-  setrlimit(RLIMIT_NOFILE, &limit);
-}
 
 int run_command(std::span<const std::string> arguments) {
   const auto chosen = read_settings(arguments);
@@ -23,7 +15,7 @@ int run_command(std::span<const std::string> arguments) {
     std::fputs(chosen.help_text.c_str(), stdout);
     return 0;
   }
-  raise_descriptor_limit();
+  troupe::raise_descriptor_limit();
   const auto result = run(chosen);
   const auto text = chosen.output == "json" ? result.figures.json() : result.figures.text();
   std::fputs(text.c_str(), stdout);
@@ -34,6 +26,7 @@ int run_command(std::span<const std::string> arguments) {
 
 /// Exit status: see the help.
 int main(int argc, char** argv) {
+  troupe::reserve_standard_streams();
   try {
     const std::vector<std::string> arguments(argv + 1, argv + argc);
     return run_command(arguments);

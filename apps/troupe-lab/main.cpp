@@ -2,6 +2,7 @@
 #include "actors/runtime/log/log.hpp"
 #include "apps/troupe-lab/campaign.hpp"
 #include "apps/troupe-lab/cluster/cluster_command.hpp"
+#include "storage/fs/standard_streams.hpp"
 
 #include <cstdio>
 #include <exception>
@@ -47,6 +48,7 @@ int run(settings chosen) {
 
 /// Exit status: see the help.
 int main(int argc, char** argv) {
+  troupe::reserve_standard_streams();
   try {
     const std::vector<std::string> arguments(argv + 1, argv + argc);
     if (!arguments.empty() && arguments[0] == "cluster")

@@ -9,6 +9,7 @@
 #include "apps/troupe/process/thread_limit.hpp"
 #include "apps/troupe/serve.hpp"
 #include "apps/troupe/version.hpp"
+#include "storage/fs/standard_streams.hpp"
 #include "storage/storage_error.hpp"
 
 #include <cerrno>
@@ -130,11 +131,23 @@ int run_gateway(std::span<const std::string> arguments) try {
   return refuse(error, "gateway");
 }
 
+/// As in etcd, neither a client that goes away nor a log rotation's signal ends the process. A
+/// handler that a profiler has installed stays.
+void ignore_signals() {
+  std::vector<int> numbers{SIGPIPE, SIGUSR1, SIGUSR2, SIGALRM, SIGVTALRM,
+                           SIGPROF, SIGIO,   SIGPWR,  SIGXCPU, SIGXFSZ};
+  for (int number = SIGRTMIN; number <= SIGRTMAX; ++number)
+    numbers.push_back(number);
+  for (const int number : numbers)
+    if (struct sigaction now{}; sigaction(number, nullptr, &now) == 0 && now.sa_handler == SIG_DFL)
+      std::signal(number, SIG_IGN);
+}
+
 } // namespace
 
 int main(int argc, char** argv) {
-  // A client that goes away must not end the process, and only serve() takes signals.
-  std::signal(SIGPIPE, SIG_IGN);
+  reserve_standard_streams();
+  ignore_signals();
   // There is nothing to reload. Closing a terminal still ends the process that runs in it.
   if (isatty(STDIN_FILENO) == 0 && isatty(STDERR_FILENO) == 0)
     std::signal(SIGHUP, SIG_IGN);

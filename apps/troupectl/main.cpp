@@ -1,11 +1,13 @@
 #include "apps/troupectl/command_line/exit.hpp"
 #include "apps/troupectl/command_line/run.hpp"
+#include "storage/fs/standard_streams.hpp"
 
 #include <csignal>
 #include <iostream>
 #include <unistd.h>
 
 int main(int argc, char** argv) {
+  troupe::reserve_standard_streams();
   using namespace troupe::ctl;
   std::ios::sync_with_stdio(false);
   std::signal(SIGPIPE, SIG_DFL);

@@ -1,6 +1,7 @@
 #include "storage/checkpoint/incoming_state.hpp"
 
 #include "messages/ensure.hpp"
+#include "storage/checkpoint/state_files.hpp"
 #include "storage/fs/crc32c.hpp"
 
 #include <algorithm>
@@ -16,22 +17,26 @@ constexpr std::size_t bytes_at_once = std::size_t{1} << 20;
 } // namespace
 
 incoming_state::incoming_state(file_system& files, std::string directory, bool on_demand)
-    : files_(files), directory_(std::move(directory)) {
+    : files_(files), directory_(std::move(directory)), on_demand_(on_demand) {
   if (!on_demand)
     begin({}, {});
 }
 
 void incoming_state::begin(std::vector<snapshot_file> expected,
                            const std::set<std::uint32_t>& kept) {
-  if (!created_)
+  if (!created_ || on_demand_)
     files_.make_directory(directory_);
   created_ = true;
   open_.clear();
   std::set<std::string_view> staying;
   for (auto file : kept)
     staying.insert(expected.at(file).name);
+  const auto is_ours = [&](const std::string& name) {
+    return is_store_file(name) || std::ranges::count(expected, name, &snapshot_file::name) > 0
+           || std::ranges::count(expected_, name, &snapshot_file::name) > 0;
+  };
   for (const auto& name : files_.list(directory_))
-    if (!staying.contains(name))
+    if (!staying.contains(name) && is_ours(name))
       files_.remove(path(name));
   expected_ = std::move(expected);
   for (std::uint32_t file = 0; file < expected_.size(); ++file)

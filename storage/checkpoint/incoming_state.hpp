@@ -52,6 +52,7 @@ private:
 
   file_system& files_;
   const std::string directory_;
+  const bool on_demand_;
   bool created_ = false;
   std::vector<snapshot_file> expected_;
   std::map<std::uint32_t, open_file> open_;

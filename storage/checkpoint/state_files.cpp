@@ -3,8 +3,12 @@
 #include "storage/fs/whole_file.hpp"
 #include "storage/storage_error.hpp"
 
+#include <algorithm>
+#include <array>
+#include <cstdio>
 #include <fcntl.h>
 #include <filesystem>
+#include <functional>
 #include <span>
 #include <sys/stat.h>
 #include <system_error>
@@ -42,9 +46,31 @@ std::string staging_of(const std::string& directory) {
 } // namespace
 
 bool is_staging_name(std::string_view name) {
-  if (name.ends_with(draft_suffix))
+  while (name.ends_with(draft_suffix))
     name.remove_suffix(draft_suffix.size());
   return name == incoming_name || name == outgoing_name || name == replaced_name;
+}
+
+bool is_store_file(std::string_view name) {
+  constexpr std::string_view digits = "0123456789";
+  constexpr auto patterns = std::to_array<std::string_view>(
+    {"#.sst", "#.blob", "#.dbtmp", "MANIFEST-#", "OPTIONS-#", "OPTIONS-#.dbtmp"});
+  const auto begin = name.find_first_of(digits);
+  if (begin == std::string_view::npos)
+    return name == "CURRENT" || name == "IDENTITY" || name == "LOCK";
+  const auto count = std::min(name.find_first_not_of(digits, begin), name.size()) - begin;
+  const auto pattern = std::string{name}.replace(begin, count, "#");
+  // Releases up to 0.6 left an empty WAL. Eight digits are a date.
+  return count >= 6
+         && (std::ranges::count(patterns, pattern) > 0 || (pattern == "#.log" && count < 8));
+}
+
+bool has_store_file(const fs::path& directory, std::string_view suffix) {
+  std::error_code missing;
+  return std::ranges::any_of(fs::directory_iterator{directory, missing}, [&](const auto& entry) {
+    const auto name = entry.path().filename().string();
+    return name.ends_with(suffix) && is_store_file(name);
+  });
 }
 
 std::string state_files::prepare_staging(const std::string& directory) {
@@ -57,7 +83,7 @@ std::optional<std::string> state_files::keep_replaced(const std::string&) {
 
 std::vector<snapshot_file> directory_state_files::list(const std::string& checkpoint) {
   std::vector<snapshot_file> result;
-  for (const auto& name : files_.list(checkpoint)) {
+  for (const auto& name : store_files(checkpoint)) {
     const auto content = files_.open(checkpoint + "/" + name, open_mode::existing);
     result.push_back({name, content->size(), 0});
   }
@@ -74,20 +100,30 @@ std::string directory_state_files::read(const std::string& checkpoint, const std
 }
 
 void directory_state_files::remove(const std::string& checkpoint) {
-  std::error_code failure;
-  std::filesystem::remove_all(checkpoint, failure);
-  if (failure)
-    throw storage_error{errc::io_error, checkpoint + ": remove: " + failure.message()};
+  std::error_code ignored;
+  if (!fs::is_directory(fs::symlink_status(checkpoint, ignored)))
+    return;
+  for (const auto& name : files_.list(checkpoint)) {
+    const auto path = checkpoint + "/" + name;
+    if (is_store_file(name)) {
+      files_.remove(path);
+    } else if (is_staging_name(name)) {
+      remove(path);
+    } else if (checkpoint.ends_with(draft_suffix)) {
+      // Another program's file was renamed with the directory, and goes back.
+      const auto origin = fs::path{checkpoint}.replace_extension();
+      fs::create_directory(origin, ignored);
+      ::renameat2(AT_FDCWD, path.c_str(), AT_FDCWD, (origin / name).c_str(), RENAME_NOREPLACE);
+    }
+  }
+  fs::remove(checkpoint, ignored);
 }
 
 // `directory` may be a symlink or a mount point, so it is filled and never renamed. The source
 // stays complete until one rename retires it, so every earlier step can be repeated.
 void directory_state_files::install(const std::string& incoming, const std::string& directory) {
-  const auto holds_files = [](const std::string& path) {
-    return fs::exists(path) && !fs::is_empty(path);
-  };
-  const auto source = holds_files(incoming) ? incoming : directory + "/" + incoming_name;
-  if (!holds_files(source))
+  const auto source = has_store_file(incoming) ? incoming : directory + "/" + incoming_name;
+  if (!has_store_file(source))
     return;
   files_.make_directory(directory);
   for (const auto& name : store_files(directory))
@@ -136,8 +172,7 @@ std::optional<std::string> directory_state_files::keep_replaced(const std::strin
 
 std::vector<std::string> directory_state_files::store_files(const std::string& directory) const {
   auto names = files_.list(directory);
-  std::erase_if(
-    names, [](const std::string& name) { return name == "lost+found" || is_staging_name(name); });
+  std::erase_if(names, std::not_fn(is_store_file));
   return names;
 }
 

@@ -4,6 +4,7 @@
 #include "storage/fs/file_system.hpp"
 
 #include <cstdint>
+#include <filesystem>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -19,6 +20,13 @@ inline constexpr const char* replaced_name = "replaced-state";
 /// Returns whether `name` is one of these, or a temporary name of one.
 bool is_staging_name(std::string_view name);
 
+/// Returns whether RocksDB gives this name to a file of a store. Other files in a store's or a
+/// staging directory belong to other programs.
+bool is_store_file(std::string_view name);
+
+/// Returns whether a directory exists, and has such a file that ends in `suffix`.
+bool has_store_file(const std::filesystem::path& directory, std::string_view suffix = {});
+
 /// The files that stores consist of, where no engine has them open: how one leaves for another
 /// member and how one that came takes the place of the own. Everything throws storage_error.
 class state_files {
@@ -32,7 +40,7 @@ public:
   virtual std::string read(const std::string& checkpoint, const std::string& name,
                            std::uint64_t offset, std::uint32_t bytes) = 0;
 
-  /// The checkpoint goes; nothing happens if there is none.
+  /// Removes the checkpoint, if there is one. Its directory stays if it has other files.
   virtual void remove(const std::string& checkpoint) = 0;
 
   /// What was received in `incoming` (incoming_state.hpp) becomes the store in `directory`,

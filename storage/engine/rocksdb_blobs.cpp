@@ -7,11 +7,6 @@
 
 namespace troupe::storage {
 
-bool has_blob_files(const std::filesystem::path& directory) {
-  return std::ranges::any_of(std::filesystem::directory_iterator{directory},
-                             [](const auto& file) { return file.path().extension() == ".blob"; });
-}
-
 void check_blob_files(const rocksdb_database& database) {
   for (const auto& file : blob_listing::of(database).files) {
     const auto path = database.directory / std::filesystem::path{file.blob_file_name}.filename();

@@ -18,8 +18,6 @@ inline constexpr std::size_t min_blob_bytes = 4096;
 /// Earlier releases cannot read blob files, and would receive them in snapshots.
 inline constexpr std::uint32_t blob_feature_level = 4;
 
-bool has_blob_files(const std::filesystem::path& directory);
-
 /// RocksDB checks only its table files when it opens.
 /// @throws storage_error data_damaged if a blob file is missing or has the wrong size.
 void check_blob_files(const rocksdb_database& database);

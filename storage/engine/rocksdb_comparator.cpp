@@ -7,16 +7,9 @@
 #include <rocksdb/version.h>
 #include <string>
 
-#if ROCKSDB_MAJOR == 8
-namespace rocksdb {
-// Exported by the library, but missing from the public headers of some versions.
-const Comparator* BytewiseComparatorWithU64Ts();
-} // namespace rocksdb
-#endif
-
 namespace troupe::storage {
 
-#if ROCKSDB_MAJOR < 8
+#if ROCKSDB_MAJOR < 9 || (ROCKSDB_MAJOR == 9 && ROCKSDB_MINOR < 3)
 
 namespace {
 

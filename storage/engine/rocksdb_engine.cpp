@@ -1,6 +1,7 @@
 #include "storage/engine/rocksdb_engine.hpp"
 
 #include "messages/ensure.hpp"
+#include "storage/checkpoint/state_files.hpp"
 #include "storage/engine/read_error.hpp"
 #include "storage/engine/rocksdb_blobs.hpp"
 #include "storage/engine/rocksdb_compactor.hpp"
@@ -153,11 +154,7 @@ std::int64_t read_floor(const rocksdb_database& database) {
 } // namespace
 
 bool has_table_files(const std::filesystem::path& directory) {
-  std::error_code missing;
-  return std::ranges::any_of(
-    std::filesystem::directory_iterator{directory, missing}, [](const auto& file) {
-      return file.path().extension() == ".sst" || file.path().extension() == ".blob";
-    });
+  return has_store_file(directory, ".sst") || has_store_file(directory, ".blob");
 }
 
 rocksdb_engine::rocksdb_engine(const std::filesystem::path& directory, rocksdb_options options)
@@ -167,7 +164,7 @@ rocksdb_engine::rocksdb_engine(const std::filesystem::path& directory, rocksdb_o
     prepare_directory(directory);
   const auto present = check_families(directory);
   db_->directory = directory;
-  db_->env = make_guarded_env(options.retries_reads);
+  db_->env = make_guarded_env(directory.string(), options.retries_reads);
   // Some of RocksDB's errors name no file.
   if (auto& report = options.listener.on_background_error)
     report = [report, directory](const storage_error& failure) {
@@ -177,7 +174,7 @@ rocksdb_engine::rocksdb_engine(const std::filesystem::path& directory, rocksdb_o
   rocksdb::DB* db = nullptr;
   std::vector<rocksdb::ColumnFamilyHandle*> handles;
   auto descriptors = family_descriptors(options, db_->cache);
-  db_->blobs_enabled = has_blob_files(directory);
+  db_->blobs_enabled = has_store_file(directory, ".blob");
   descriptors[1 + index(family::data)].options.enable_blob_files = db_->blobs_enabled;
   auto database = database_options(options, db_->cache, db_->failures);
   database.env = db_->env.get();
@@ -319,6 +316,8 @@ void rocksdb_engine::checkpoint(const std::filesystem::path& directory) {
   // Its own flush would choose the families as badly as that of CompactRange.
   rocksdb_compactor{*db_}.flush();
   constexpr auto no_flush = std::numeric_limits<std::uint64_t>::max();
+  std::error_code reported_below;
+  std::filesystem::create_directory(directory.parent_path(), reported_below);
   check(checkpoint->CreateCheckpoint(directory.string(), no_flush),
         "create a checkpoint in " + directory.string());
   std::error_code no_modes;

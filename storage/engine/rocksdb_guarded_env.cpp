@@ -1,5 +1,6 @@
 #include "storage/engine/rocksdb_guarded_env.hpp"
 
+#include "storage/checkpoint/state_files.hpp"
 #include "storage/fs/descriptor_budget.hpp"
 #include "storage/fs/pinned_paths.hpp"
 #include "storage/storage_error.hpp"
@@ -8,6 +9,7 @@
 #include <cerrno>
 #include <chrono>
 #include <filesystem>
+#include <functional>
 #include <rocksdb/file_system.h>
 #include <system_error>
 #include <thread>
@@ -76,17 +78,19 @@ public:
 
 class guarded_rocksdb_files final : public rocksdb::FileSystemWrapper {
 public:
-  explicit guarded_rocksdb_files(bool retries_reads)
-      : FileSystemWrapper(Default()), retries_reads_(retries_reads) {}
+  guarded_rocksdb_files(std::string directory, bool retries_reads)
+      : FileSystemWrapper(Default()), directory_(std::move(directory)),
+        retries_reads_(retries_reads) {}
 
   const char* Name() const override {
     return "TroupeGuardedFileSystem";
   }
 
-  IOStatus LockFile(const std::string& path, const IOOptions& options, rocksdb::FileLock** lock,
-                    IODebugContext* debug) override {
-    auto status = target()->LockFile(path, options, lock, debug);
-    pins_.pin(path);
+  /// Hides the files of other programs, which RocksDB might read or delete.
+  IOStatus GetChildren(const std::string& path, const IOOptions& options,
+                       std::vector<std::string>* names, IODebugContext* debug) override {
+    auto status = target()->GetChildren(path, options, names, debug);
+    std::erase_if(*names, std::not_fn(is_store_file));
     return status;
   }
 
@@ -106,6 +110,13 @@ public:
     auto status = guarded([&] { return target()->NewWritableFile(path, options, file, debug); });
     if (status.ok() && is_options_file(path))
       *file = std::make_unique<unsynced_file>(std::move(*file));
+    // RocksDB opens a WAL although it is disabled. It stays empty, and needs no name.
+    if (status.ok() && path.ends_with(".log"))
+      return target()->DeleteFile(path, {}, debug);
+    if (status.ok() && path.starts_with(directory_ + "/MANIFEST-")) {
+      pins_.clear();
+      pins_.pin(path);
+    }
     return status;
   }
 
@@ -155,14 +166,16 @@ private:
     return IOStatus::IOError(failure.what());
   }
 
+  const std::string directory_;
   const bool retries_reads_;
   pinned_paths pins_;
 };
 
 } // namespace
 
-std::unique_ptr<rocksdb::Env> make_guarded_env(bool retries_reads) {
-  return rocksdb::NewCompositeEnv(std::make_shared<guarded_rocksdb_files>(retries_reads));
+std::unique_ptr<rocksdb::Env> make_guarded_env(const std::string& directory, bool retries_reads) {
+  return rocksdb::NewCompositeEnv(
+    std::make_shared<guarded_rocksdb_files>(directory, retries_reads));
 }
 
 } // namespace troupe::storage

@@ -1,6 +1,5 @@
 #include "storage/engine/rocksdb_options.hpp"
 
-#include "storage/checkpoint/state_files.hpp"
 #include "storage/engine/rocksdb_blobs.hpp"
 #include "storage/engine/rocksdb_block_policy.hpp"
 #include "storage/engine/rocksdb_comparator.hpp"
@@ -10,6 +9,7 @@
 #include "storage/engine/rocksdb_pace.hpp"
 #include "storage/engine/rocksdb_write_throttle.hpp"
 #include "storage/fs/descriptor_budget.hpp"
+#include "storage/fs/error_numbers.hpp"
 
 #include <algorithm>
 #include <bit>
@@ -49,7 +49,7 @@ public:
     failures_->add(failure);
     // Nothing is lost: its inputs are still there, and RocksDB tries again. But writes that wait
     // for it would wait for ever.
-    if (compaction && (status->IsNoSpace() || failure.code() == errc::data_damaged)
+    if (compaction && (failure.code() == errc::disk_full || failure.code() == errc::data_damaged)
         && !stops_writes(failure))
       *status = rocksdb::Status::OK();
     else if (to_.on_background_error)
@@ -187,24 +187,16 @@ rocksdb::ColumnFamilyOptions family_options(family which, const rocksdb_options&
   return family;
 }
 
-/// Or by a network file system, in place of a file that was removed while it was open.
-bool made_by_rocksdb(const std::string& file) {
-  const auto starts = [&](std::string_view prefix) { return file.starts_with(prefix); };
-  const auto ends = [&](std::string_view suffix) { return file.ends_with(suffix); };
-  return starts(".nfs") || starts(".fuse_hidden") || file == "LOCK" || file == "IDENTITY"
-         || file == "CURRENT" || starts("LOG") || starts("MANIFEST-") || starts("OPTIONS-")
-         || ends(".log") || ends(".sst") || ends(".blob") || ends(".dbtmp");
-}
-
-/// RocksDB tells what it did, and the number of the error, by its text alone.
-bool is_unreadable(const rocksdb::Status& status) {
+/// Only the text of a status has the operation and the errno.
+errc disk_error_of(const rocksdb::Status& status) {
   const auto text = status.ToString();
   const auto says = [&](const std::string& part) { return text.find(part) != std::string::npos; };
   const auto has_errno = [&](int code) { return says(std::generic_category().message(code)); };
   const bool opens = says("for random read") || says("for sequentially reading");
-  return status.IsIOError()
-         && (opens ? has_errno(EIO) || has_errno(ENOENT)
-                   : has_errno(EIO) && (says("While pread") || says("While reading")));
+  for (const auto& [number, meaning] : disk_errors)
+    if (has_errno(number))
+      return meaning_of(number, opens || says("While pread") || says("While reading"));
+  return opens && has_errno(ENOENT) ? errc::data_damaged : errc::io_error;
 }
 
 } // namespace
@@ -219,6 +211,8 @@ rocksdb::DBOptions database_options(const rocksdb_options& options,
   db.file_checksum_gen_factory = std::make_shared<rocksdb_file_checksum::factory>();
   db.create_missing_column_families = true;
   db.atomic_flush = true;
+  // Only tools read that file, so a full disk must not fail a change of options.
+  db.fail_if_options_file_error = false;
   // Nothing is ingested. This keeps compactions from zeroing timestamps, which would make blobs
   // unreadable for good: a blob's record has the original one, and every read compares the two.
   db.allow_ingest_behind = true;
@@ -281,17 +275,8 @@ void prepare_directory(const std::filesystem::path& directory) {
     fs::create_directories(directory);
     std::error_code not_owned; // another user's, which this one may write to
     fs::permissions(directory, fs::perms::owner_all, not_owned);
-    for (const auto& entry : fs::directory_iterator{directory})
-      if (const auto file = entry.path().filename().string();
-          !made_by_rocksdb(file) && file != "lost+found" && !is_staging_name(file))
-        throw storage_error{errc::data_foreign,
-                            directory.string() + " contains the unexpected file "
-                              + entry.path().filename().string()
-                              + "; move that file away or use another --data-dir"};
   } catch (const fs::filesystem_error& error) {
-    throw storage_error{error.code() == std::errc::no_space_on_device ? errc::disk_full
-                                                                      : errc::io_error,
-                        error.what()};
+    throw storage_error{meaning_of(error.code().value()), error.what()};
   }
 }
 
@@ -299,12 +284,12 @@ storage_error to_error(const rocksdb::Status& status, std::string_view doing) {
   const auto text = "cannot " + std::string{doing} + ": " + status.ToString();
   if (status.IsNoSpace() || status.IsCompactionTooLarge())
     return {errc::disk_full, text};
-  // What the disk cannot read is as damaged as what it reads otherwise than it was written.
-  if (status.IsCorruption() || is_unreadable(status))
+  if (status.IsCorruption())
     return {errc::data_damaged, text};
-  if (status.IsIOError() && text.find("lock ") != std::string::npos)
+  const auto code = status.IsIOError() ? disk_error_of(status) : errc::io_error;
+  if (code == errc::io_error && status.IsIOError() && text.find("lock ") != std::string::npos)
     return {errc::data_locked, text + "; another process is using this data directory"};
-  return {errc::io_error, text};
+  return {code, text};
 }
 
 void check(const rocksdb::Status& status, std::string_view doing) {

@@ -1,5 +1,7 @@
 #pragma once
 
+#include "storage/fs/standard_streams.hpp"
+
 #include <algorithm>
 #include <chrono>
 #include <cstddef>
@@ -35,10 +37,12 @@ struct descriptor_budget {
 };
 
 /// Repeats `open` for up to a minute while it finds no free descriptor, and returns its last
-/// result. The program that runs the node may have taken them all for a moment.
+/// result. The program that runs the node may have taken them all for a moment, or have closed a
+/// standard stream.
 template <class Open, class Predicate>
 auto await_descriptor(Open open, Predicate found_none) {
   for (int attempts = 1;; ++attempts) {
+    reserve_standard_streams();
     if (auto result = open(); attempts == 600 || !found_none(result))
       return result;
     std::this_thread::sleep_for(std::chrono::milliseconds{100});

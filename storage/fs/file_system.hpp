@@ -1,5 +1,7 @@
 #pragma once
 
+#include "storage/storage_error.hpp"
+
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -11,6 +13,11 @@ namespace troupe::storage {
 
 /// Offsets, lengths and buffer addresses that are multiples of this take the fastest way to disk.
 inline constexpr std::size_t block_bytes = 4096;
+
+/// The `io_error` of a path that does not exist.
+struct missing_file : storage_error {
+  using storage_error::storage_error;
+};
 
 /// An open file; closed when it is destroyed. Every operation throws storage_error (`io_error`, or
 /// `disk_full` where that is the reason) naming the file and what the system said.
@@ -27,6 +34,11 @@ public:
   virtual void write_durable(std::uint64_t offset, std::span<const std::byte> bytes) = 0;
 
   virtual std::uint64_t size() const = 0;
+
+  /// Whether the path by which the file was opened no longer leads to it.
+  virtual bool is_removed() const {
+    return false;
+  }
 };
 
 /// Keeps other processes, and other nodes of this process, out of a directory until destroyed.

@@ -1,38 +1,10 @@
 #include "storage/fs/guarded_file_system.hpp"
 
-#include <chrono>
 #include <utility>
 
 namespace troupe::storage {
 
 namespace {
-
-class guarded_file final : public file {
-public:
-  guarded_file(std::unique_ptr<file> inner, std::shared_ptr<const pinned_paths> pins)
-      : inner_(std::move(inner)), pins_(std::move(pins)) {}
-
-  std::size_t read(std::uint64_t offset, std::span<std::byte> bytes) const override {
-    return inner_->read(offset, bytes);
-  }
-
-  void write_durable(std::uint64_t offset, std::span<const std::byte> bytes) override {
-    if (const auto now = std::chrono::steady_clock::now(); now >= check_at_) {
-      pins_->check();
-      check_at_ = now + std::chrono::milliseconds{100};
-    }
-    inner_->write_durable(offset, bytes);
-  }
-
-  std::uint64_t size() const override {
-    return inner_->size();
-  }
-
-private:
-  std::unique_ptr<file> inner_;
-  std::shared_ptr<const pinned_paths> pins_;
-  std::chrono::steady_clock::time_point check_at_;
-};
 
 class guarded_file_system final : public file_system {
 public:
@@ -40,7 +12,7 @@ public:
       : inner_(std::move(inner)), pins_(std::move(pins)) {}
 
   std::unique_ptr<file> open(const std::string& path, open_mode mode) override {
-    return std::make_unique<guarded_file>(checked().open(path, mode), pins_);
+    return checked().open(path, mode);
   }
 
   void rename(const std::string& from, const std::string& to) override {

@@ -7,8 +7,7 @@
 
 namespace troupe::storage {
 
-/// Returns a file system that checks `pins` before it opens or changes anything by path. A file
-/// that is open stays in its directory, so its writes check at most every 100 ms.
+/// Returns a file system that checks `pins` before it opens or changes anything by path.
 std::shared_ptr<file_system> guard(std::shared_ptr<file_system> files,
                                    std::shared_ptr<const pinned_paths> pins);
 

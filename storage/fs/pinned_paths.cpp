@@ -1,6 +1,6 @@
 #include "storage/fs/pinned_paths.hpp"
 
-#include "storage/storage_error.hpp"
+#include "storage/fs/file_system.hpp"
 
 #include <cerrno>
 #include <fcntl.h>
@@ -39,10 +39,10 @@ void pinned_paths::check() const {
           ? errno == ENOENT || errno == ENOTDIR
           : ::fstat(opened, &held) == 0
               && (found.st_dev != held.st_dev || found.st_ino != held.st_ino))
-      throw storage_error{errc::io_error,
-                          path
-                            + " was moved, deleted or replaced while it was in use; stop a member "
-                              "before you change its data directory"};
+      throw missing_file{errc::io_error,
+                         path
+                           + " was moved, deleted or replaced while it was in use; stop a member "
+                             "before you change its data directory"};
   }
 }
 

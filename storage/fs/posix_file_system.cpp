@@ -1,6 +1,7 @@
 #include "storage/fs/posix_file_system.hpp"
 
 #include "storage/fs/descriptor_budget.hpp"
+#include "storage/fs/error_numbers.hpp"
 #include "storage/storage_error.hpp"
 
 #include <algorithm>
@@ -10,6 +11,7 @@
 #include <linux/magic.h>
 #include <sys/file.h>
 #include <sys/stat.h>
+#include <sys/sysmacros.h>
 #include <sys/vfs.h>
 #include <system_error>
 #include <tuple>
@@ -20,9 +22,10 @@ namespace troupe::storage {
 namespace {
 
 [[noreturn]] void fail(const char* operation, const std::string& path, int error) {
-  auto code = error == ENOSPC || error == EDQUOT ? errc::disk_full : errc::io_error;
-  throw storage_error{code,
-                      path + ": " + operation + ": " + std::generic_category().message(error)};
+  const auto text = path + ": " + operation + ": " + std::generic_category().message(error);
+  if (error == ENOENT)
+    throw missing_file{errc::io_error, text};
+  throw storage_error{meaning_of(error), text};
 }
 
 /// Repeats a system call that a signal interrupted.
@@ -97,7 +100,19 @@ class posix_file final : public file {
 public:
   posix_file(std::string path, descriptor cached, descriptor direct, bool has_dsync)
       : path_(std::move(path)), cached_(std::move(cached)), direct_(std::move(direct)),
-        has_dsync_(has_dsync) {}
+        has_dsync_(has_dsync) {
+    if (::fstat(cached_.get(), &opened_) < 0)
+      fail("fstat", path_, errno);
+  }
+
+  // Asking for a time would make the next write update the inode, and sync that.
+  bool is_removed() const override {
+    struct statx found{};
+    if (::statx(AT_FDCWD, path_.c_str(), AT_STATX_DONT_SYNC, STATX_INO, &found) != 0)
+      return errno == ENOENT || errno == ENOTDIR;
+    return found.stx_ino != opened_.st_ino
+           || makedev(found.stx_dev_major, found.stx_dev_minor) != opened_.st_dev;
+  }
 
   std::size_t read(std::uint64_t offset, std::span<std::byte> bytes) const override {
     std::size_t done = 0;
@@ -163,14 +178,11 @@ private:
   /// O_DIRECT, for durable writes of whole blocks; invalid if the file system lacks it.
   descriptor direct_;
   bool has_dsync_;
+  struct stat opened_{};
 };
 
-class posix_directory_lock final : public directory_lock {
-public:
-  explicit posix_directory_lock(descriptor fd) : fd_(std::move(fd)) {}
-
-private:
-  descriptor fd_;
+struct posix_directory_lock final : directory_lock {
+  std::vector<descriptor> locked;
 };
 
 } // namespace
@@ -246,17 +258,28 @@ void posix_file_system::make_directory(const std::string& path) {
 }
 
 std::unique_ptr<directory_lock> posix_file_system::lock_directory(const std::string& directory) {
-  auto path = directory + "/LOCK";
-  auto fd = open_descriptor(path, O_RDWR | O_CREAT);
-  if (!fd.valid())
-    fail("create", path, errno);
-  if (uninterrupted([&] { return ::flock(fd.get(), LOCK_EX | LOCK_NB); }) < 0) {
+  return lock_posix_directory(directory, true);
+}
+
+// Cleanup jobs remove the empty file, so the directory is locked too. Network file systems lock
+// only the file.
+std::unique_ptr<directory_lock> lock_posix_directory(const std::string& directory, bool writes) {
+  auto lock = std::make_unique<posix_directory_lock>();
+  const auto take = [&](const std::string& path, int flags) {
+    const auto& fd = lock->locked.emplace_back(open_descriptor(path, flags));
+    if (fd.valid() && ::flock(fd.get(), (writes ? LOCK_EX : LOCK_SH) | LOCK_NB) == 0)
+      return;
     if (errno == EWOULDBLOCK)
       throw storage_error{errc::data_locked,
-                          path + ": locked by another process that uses this data directory"};
-    fail("lock", path, errno);
-  }
-  return std::make_unique<posix_directory_lock>(std::move(fd));
+                          path
+                            + (writes ? ": locked by another process that uses this data directory"
+                                      : ": the member is running; stop it first")};
+    if ((flags & O_CREAT) != 0)
+      fail(fd.valid() ? "lock" : "create", path, errno);
+  };
+  take(directory + "/LOCK", writes ? O_RDWR | O_CREAT : O_RDONLY);
+  take(directory, O_RDONLY);
+  return lock;
 }
 
 } // namespace troupe::storage

@@ -26,6 +26,10 @@ private:
   std::set<std::string> synced_;
 };
 
+/// As `file_system::lock_directory`. Unless `writes` is set, the lock is shared and creates no
+/// file.
+std::unique_ptr<directory_lock> lock_posix_directory(const std::string& directory, bool writes);
+
 /// Syncs the directory that contains `path`. Returns 0 or an errno.
 int sync_parent_directory(const std::string& path);
 

@@ -1,7 +1,7 @@
 #include "storage/fs/read_only_file_system.hpp"
 
 #include "storage/fs/block_buffer.hpp"
-#include "storage/fs/input_file.hpp"
+#include "storage/fs/error_numbers.hpp"
 #include "storage/fs/posix_file_system.hpp"
 #include "storage/fs/staged_file.hpp"
 #include "storage/storage_error.hpp"
@@ -9,7 +9,6 @@
 #include <algorithm>
 #include <cerrno>
 #include <fcntl.h>
-#include <filesystem>
 #include <system_error>
 #include <unistd.h>
 
@@ -19,8 +18,7 @@ namespace {
 
 /// Errors such as a lack of descriptors say nothing about the file.
 [[noreturn]] void fail_read(const std::string& action, const std::string& path, int error) {
-  const bool is_damage = error == EIO || error == ENOENT || error == EBADMSG || error == EUCLEAN;
-  throw storage_error{is_damage ? errc::data_damaged : errc::io_error,
+  throw storage_error{error == ENOENT ? errc::data_damaged : meaning_of(error, true),
                       "cannot " + action + " " + path + ": "
                         + std::generic_category().message(error)};
 }
@@ -88,15 +86,6 @@ private:
   mutable std::uint64_t start_ = 0;
 };
 
-struct shared_directory_lock final : directory_lock {
-  explicit shared_directory_lock(const std::string& path) : file(path) {
-    if (!file.try_lock_shared())
-      throw storage_error{errc::data_locked, path + ": the member is running; stop it first"};
-  }
-
-  etcd::input_file file;
-};
-
 } // namespace
 
 std::unique_ptr<file> read_only_file_system::open(const std::string& path, open_mode) {
@@ -125,8 +114,7 @@ void read_only_file_system::make_directory(const std::string& path) {
 
 std::unique_ptr<directory_lock>
 read_only_file_system::lock_directory(const std::string& directory) {
-  const auto path = directory + "/LOCK";
-  return std::filesystem::exists(path) ? std::make_unique<shared_directory_lock>(path) : nullptr;
+  return lock_posix_directory(directory, false);
 }
 
 } // namespace troupe::storage

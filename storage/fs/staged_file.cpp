@@ -1,5 +1,6 @@
 #include "storage/fs/staged_file.hpp"
 
+#include "storage/fs/error_numbers.hpp"
 #include "storage/fs/publish_file.hpp"
 #include "storage/storage_error.hpp"
 
@@ -24,9 +25,9 @@ namespace {
 } // namespace
 
 void fail_file(const std::string& action, const std::string& path, int error) {
-  throw storage::storage_error{
-    error == ENOSPC || error == EDQUOT ? errc::disk_full : errc::io_error,
-    "cannot " + action + " " + path + ": " + std::generic_category().message(error)};
+  throw storage::storage_error{storage::meaning_of(error),
+                               "cannot " + action + " " + path + ": "
+                                 + std::generic_category().message(error)};
 }
 
 staged_file::staged_file(std::string path)

@@ -24,12 +24,16 @@ void write_whole_file(file_system& files, const std::string& directory, const st
   files.sync_directory(directory);
 }
 
-void write_checked_file(file_system& files, const std::string& directory, const std::string& name,
-                        std::string_view content) {
+std::string with_checksum(std::string_view content) {
   std::string bytes(sizeof(std::uint32_t), '\0');
   boost::endian::store_little_u32(reinterpret_cast<unsigned char*>(bytes.data()),
                                   crc32c(std::as_bytes(std::span{content})));
-  bytes += content;
+  return bytes.append(content);
+}
+
+void write_checked_file(file_system& files, const std::string& directory, const std::string& name,
+                        std::string_view content) {
+  const auto bytes = with_checksum(content);
   write_whole_file(files, directory, name, std::as_bytes(std::span{bytes}));
 }
 
@@ -57,10 +61,13 @@ void remove_whole_file(file_system& files, const std::string& directory, const s
 }
 
 void copy_file(file_system& files, const std::string& from, const std::string& to) {
-  const auto source = files.open(from, open_mode::existing);
+  copy_file(files, *files.open(from, open_mode::existing), to);
+}
+
+void copy_file(file_system& files, const file& source, const std::string& to) {
   const auto target = files.open(to, open_mode::create);
   std::vector<std::byte> buffer(std::size_t{8} << 20);
-  for (std::uint64_t offset = 0; const auto read = source->read(offset, buffer); offset += read)
+  for (std::uint64_t offset = 0; const auto read = source.read(offset, buffer); offset += read)
     target->write_durable(offset, std::span{buffer}.first(read));
 }
 

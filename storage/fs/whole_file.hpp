@@ -22,6 +22,9 @@ void write_whole_file(file_system& files, const std::string& directory, const st
 void write_checked_file(file_system& files, const std::string& directory, const std::string& name,
                         std::string_view content);
 
+/// Returns the bytes that `write_checked_file` writes.
+std::string with_checksum(std::string_view content);
+
 /// What was written so. @returns empty if there is no such file. @throws storage_error
 /// data_damaged.
 std::optional<std::string> read_checked_file(file_system& files, const std::string& directory,
@@ -32,5 +35,6 @@ void remove_whole_file(file_system& files, const std::string& directory, const s
 
 /// Copies a file to a new name. The content is durable on return; the caller syncs the directory.
 void copy_file(file_system& files, const std::string& from, const std::string& to);
+void copy_file(file_system& files, const file& source, const std::string& to);
 
 } // namespace troupe::storage

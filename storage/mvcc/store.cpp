@@ -1,6 +1,7 @@
 #include "storage/mvcc/store.hpp"
 
 #include "messages/ensure.hpp"
+#include "storage/engine/read_error.hpp"
 #include "storage/mvcc/change_journal.hpp"
 #include "storage/mvcc/committed.hpp"
 #include "storage/mvcc/event_sequence.hpp"
@@ -55,13 +56,15 @@ bool is_plain(family where, std::string_view key) {
   }
 }
 
-bool has_keys(const storage::read_view& view) {
+bool has_keys(const storage::read_view& view) try {
   bool any = false;
   view.visit_versions({}, std::nullopt, INT64_MAX, [&](std::string_view, std::string_view) {
     any = true;
     return false;
   });
   return any;
+} catch (const storage::read_error&) {
+  return true; // A damaged first key must not keep a lone member from serving the others.
 }
 
 /// About what the versions take in uncompressed files, with RocksDB's overhead per entry.
@@ -169,6 +172,9 @@ public:
     std::optional<key_value> previous;
     if (want_previous)
       ensure(get(key, revision(), previous) == errc::none, "the newest revision is readable");
+    // This read may fail, so it comes before any change.
+    if (!changed())
+      of_.batch.head(key);
     start();
     of_.batch.put(key, std::move(value), lease, subs_++);
     return previous;

@@ -23,12 +23,20 @@ void fill_with_zeros(file& to, std::uint64_t bytes) {
 
 } // namespace
 
+bool move_if_present(file_system& files, const std::string& from, const std::string& to) try {
+  if (to.empty())
+    files.remove(from);
+  else
+    files.rename(from, to);
+  return true;
+} catch (const missing_file&) {
+  return false;
+}
+
 void log_chore::run() {
   const bool begun = made != nullptr;
-  if (to.empty())
-    files->remove(from);
-  else if (!from.empty())
-    files->rename(from, to);
+  if (!from.empty() && !move_if_present(*files, from, to))
+    (is_next ? from : to).clear();
   if (is_next) {
     try {
       if (!begun)
@@ -38,7 +46,7 @@ void log_chore::run() {
       if (failure.code() != errc::disk_full)
         throw;
       if (std::exchange(made, nullptr))
-        files->remove(to);
+        move_if_present(*files, to, {});
     }
   }
   if (!begun || !made)

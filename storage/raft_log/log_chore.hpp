@@ -32,4 +32,8 @@ struct log_chore {
   std::unique_ptr<file> made;
 };
 
+/// Renames a file whose content is not needed, or removes it if `to` is empty. Returns false if
+/// another program has removed it.
+bool move_if_present(file_system& files, const std::string& from, const std::string& to);
+
 } // namespace troupe::storage

@@ -83,8 +83,11 @@ recovered_log raft_log::open(file_system& files, const std::string& directory,
   log->position_ = found.position;
   log->closed_ = found.closed;
   log->options_.accept = nullptr;
-  if (!log->segments_.empty())
+  if (!log->segments_.empty()) {
     log->options_.salt = found.salt;
+    log->options_.suffix =
+      log->segments_.back().path().ends_with(segment_suffix) ? segment_suffix : old_segment_suffix;
+  }
   // The batches behind the damage stay as they are, for salvage.
   if (log->segments_.empty() || found.lost.was_synced)
     log->start_segment();
@@ -128,6 +131,49 @@ void raft_log::append(std::span<const log_group> groups) {
     if (segments_.back().end() > first_batch_offset && is_full(batch_bytes(groups)))
       start_segment();
     write_batch(groups);
+    if (segments_.back().storage().is_removed())
+      restore_segments();
+  });
+}
+
+void raft_log::keep_files(bool renames) {
+  change([&] {
+    if (renames && options_.suffix != segment_suffix && !chore_is_out_) {
+      drop_next_file();
+      options_.suffix = segment_suffix;
+    }
+    restore_segments();
+  });
+}
+
+// Oldest first: after a crash, the newest segment's suffix shows that the renaming is incomplete.
+void raft_log::restore_segments() {
+  for (auto& each : segments_) {
+    const bool is_removed = each.storage().is_removed();
+    if (const auto path = path_of(each.number()); is_removed || each.path() != path)
+      each.move_to(files_, directory_, path);
+    restored_ += is_removed ? 1 : 0;
+  }
+}
+
+void raft_log::drop_next_file() {
+  if (std::exchange(next_file_, nullptr))
+    move_if_present(files_, path_of(segments_.back().number() + 1), {});
+}
+
+void raft_log::begin_erasure() {
+  wants_erasure_ = chore_is_out_;
+  if (wants_erasure_)
+    return;
+  change([&] {
+    drop_next_file();
+    for (auto& each : released_)
+      each.reusable = false;
+    for (auto& path : std::exchange(spare_paths_, {}))
+      released_.push_back({std::move(path), {}, false});
+    start_segment();
+    erased_before_ = segments_.back().number();
+    erasure_end_ = last().index;
   });
 }
 
@@ -213,7 +259,7 @@ bool raft_log::is_full(std::uint64_t more) const {
 }
 
 std::string raft_log::path_of(segment_number number) const {
-  return directory_ + "/" + segment_file_name(number);
+  return directory_ + "/" + segment_file_name(number, options_.suffix);
 }
 
 void raft_log::start_segment() {
@@ -241,11 +287,11 @@ void raft_log::start_segment() {
 }
 
 std::unique_ptr<file> raft_log::take_file(const std::string& path) {
-  if (spare_paths_.empty())
-    return files_.open(path, open_mode::create);
-  files_.rename(spare_paths_.back(), path);
-  spare_paths_.pop_back();
-  return files_.open(path, open_mode::existing);
+  const bool is_reused =
+    !spare_paths_.empty() && move_if_present(files_, spare_paths_.back(), path);
+  if (!spare_paths_.empty())
+    spare_paths_.pop_back();
+  return files_.open(path, is_reused ? open_mode::existing : open_mode::create);
 }
 
 void raft_log::release(entry_id upto) {
@@ -261,7 +307,7 @@ bool raft_log::release_oldest(entry_id upto, log_index kept_behind, const log_re
   const auto end = index_.last_in(segments_.front().number());
   const bool needless = end <= kept_behind || bytes_since(before_first().index) > kept.most_bytes;
   if (segments_.size() == 1 || end > upto.index || !needless
-      || bytes_since(end) < kept.newest_bytes)
+      || (bytes_since(end) < kept.newest_bytes && segments_.front().number() >= erased_before_))
     return false;
   change([&] { recycle_oldest(); });
   return true;
@@ -283,8 +329,9 @@ void raft_log::skip_to(entry_id at) {
 
 void raft_log::recycle_oldest() {
   const auto& oldest = segments_.front();
-  released_.push_back(
-    {oldest.path(), oldest.number(), oldest.storage().size() <= options_.segment_bytes});
+  const bool reusable =
+    oldest.number() >= erased_before_ && oldest.storage().size() <= options_.segment_bytes;
+  released_.push_back({oldest.path(), oldest.number(), reusable});
   index_.forget(oldest.number(), segments_[1].base());
   segments_.pop_front();
   while (!leaves_chores_ && !released_.empty()) {
@@ -354,6 +401,8 @@ void raft_log::take_back(log_chore done) {
   } else if (!done.to.empty()) {
     spare_paths_.push_back(std::move(done.to));
   }
+  if (wants_erasure_)
+    begin_erasure();
 }
 
 std::uint64_t raft_log::bytes_since(log_index index) const {

@@ -14,6 +14,7 @@
 #include <optional>
 #include <span>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace troupe::storage {
@@ -46,6 +47,8 @@ struct raft_log_options {
   /// The state machine has everything up to this entry on disk. Damage that costs nothing else does
   /// not keep a log from being opened: it begins behind it.
   entry_id held;
+  /// Of a new log's segments. An existing log keeps its own until `keep_files` changes it.
+  std::string_view suffix = segment_suffix;
   /// Called with what is readable, before any file changes; throws to refuse the log. If it is
   /// null, a log whose lost tail `was_synced` is refused.
   std::function<void(const raft_log_index&, const lost_tail&)> accept;
@@ -103,6 +106,30 @@ public:
 
   /// Whether `prepare_ahead` would write.
   bool needs_preparing() const;
+
+  /// Call about once a second: restores the segments that another program has removed. `append`
+  /// does that too, before it returns, if the segment that it wrote is gone.
+  /// @param renames gives all segments the suffix `segment_suffix`.
+  void keep_files(bool renames);
+
+  /// Returns how many removed segments were restored since the last call.
+  std::size_t take_restored() {
+    return std::exchange(restored_, 0);
+  }
+
+  /// Starts a segment in a new file. The files that exist now are deleted instead of reused, as
+  /// soon as they are released, and `log_retention::newest_bytes` does not keep them.
+  void begin_erasure();
+
+  /// The last entry in those files.
+  log_index erasure_end() const {
+    return erasure_end_;
+  }
+
+  /// Whether an erasure, or the removal of a released file, waits for a chore.
+  bool has_files_to_remove() const {
+    return wants_erasure_ || chore_is_out_ || !released_.empty();
+  }
 
   /// The entry right before the first that can be read.
   entry_id before_first() const {
@@ -176,6 +203,8 @@ private:
   bool is_full(std::uint64_t more) const;
   std::uint64_t next_file_bytes_due() const;
   void start_segment();
+  void drop_next_file();
+  void restore_segments();
   std::unique_ptr<file> take_file(const std::string& path);
   void write_batch(std::span<const log_group> groups);
   void stage(const log_group& group, batch_writer& writer);
@@ -207,6 +236,12 @@ private:
   bool makes_next_file_ = false;
   /// For a whole file ahead of time: the next one grows as it is written.
   bool lacks_room_ = false;
+  std::size_t restored_ = 0;
+  /// An erasure begins when the running chore is back.
+  bool wants_erasure_ = false;
+  /// The segments before this one are being erased.
+  segment_number erased_before_;
+  log_index erasure_end_;
   raft_log_index index_{entry_id{}};
   hard_state state_;
   batch_number newest_;

@@ -86,14 +86,12 @@ private:
         result_.spare_paths.push_back(path);
       } else if (auto number = parse_segment_file_name(name)) {
         candidates_.push_back(look_at(path, *number));
-      } else if (name != "LOCK" && name != "lost+found") {
-        strange_.push_back(path);
       }
     }
-    if (candidates_.empty() && !(strange_.empty() && result_.spare_paths.empty()))
+    if (candidates_.empty() && !result_.spare_paths.empty())
       throw storage_error{errc::data_foreign,
                           directory_ + ": contains no Raft log but other files ("
-                            + (strange_.empty() ? result_.spare_paths : strange_).front()
+                            + result_.spare_paths.front()
                             + "); use an empty directory or the one with this member's log"};
   }
 
@@ -370,7 +368,6 @@ private:
   std::string directory_;
   const raft_log_options& options_;
   std::vector<candidate> candidates_;
-  std::vector<std::string> strange_;
   /// Where the newest batch starts in the last segment.
   std::uint64_t newest_begin_ = 0;
   std::uint64_t newest_bytes_ = 0;

@@ -2,6 +2,7 @@
 
 #include "storage/fs/block_buffer.hpp"
 #include "storage/fs/crc32c.hpp"
+#include "storage/fs/whole_file.hpp"
 #include "storage/storage_error.hpp"
 
 #include <algorithm>
@@ -9,6 +10,7 @@
 #include <boost/endian/conversion.hpp>
 #include <charconv>
 #include <cstring>
+#include <filesystem>
 #include <utility>
 
 namespace troupe::storage {
@@ -24,7 +26,6 @@ constexpr std::size_t at_preamble_checksum = at_version + version_bytes;
 constexpr std::size_t preamble_bytes = at_preamble_checksum + 4;
 
 constexpr std::size_t number_digits = 16;
-constexpr std::string_view segment_suffix = ".log";
 constexpr std::string_view spare_suffix = ".spare";
 
 // Zeros on a block boundary, never touched and therefore without memory of their own.
@@ -74,8 +75,8 @@ std::string version_of(std::span<const std::byte> block) {
 
 } // namespace
 
-std::string segment_file_name(segment_number number) {
-  return file_name(number, segment_suffix);
+std::string segment_file_name(segment_number number, std::string_view suffix) {
+  return file_name(number, suffix);
 }
 
 std::string spare_file_name(segment_number number) {
@@ -83,11 +84,16 @@ std::string spare_file_name(segment_number number) {
 }
 
 std::optional<segment_number> parse_segment_file_name(std::string_view name) {
-  return parse_file_name(name, segment_suffix);
+  return parse_file_name(name,
+                         name.ends_with(segment_suffix) ? segment_suffix : old_segment_suffix);
 }
 
 std::optional<segment_number> parse_spare_file_name(std::string_view name) {
   return parse_file_name(name, spare_suffix);
+}
+
+bool is_log_file(std::string_view name) {
+  return parse_segment_file_name(name) || parse_spare_file_name(name);
 }
 
 void encode_segment_header(std::span<std::byte> block, segment_number number,
@@ -157,6 +163,27 @@ void log_segment::rewrite(std::uint64_t begin, std::uint64_t used_bytes) {
     bytes.subspan(begin == 0 ? preamble_bytes + segment_description_bytes : used_bytes),
     std::byte{});
   storage_->write_durable(begin, bytes.first(have));
+}
+
+void log_segment::move_to(file_system& files, const std::string& directory,
+                          const std::string& path) {
+  auto from = path_;
+  if (storage_->is_removed()) {
+    const auto name = std::filesystem::path{path_}.filename().string();
+    // Log rotation leaves an empty file.
+    if (holds_name(files, directory, name) && files.open(path_, open_mode::existing)->size() > 0)
+      throw missing_file{errc::io_error, path_
+                                           + " was replaced while it was in use; stop a member "
+                                             "before you change its data directory"};
+    // If a crash interrupts the copy, it is a spare.
+    from = directory + "/" + spare_file_name(number_);
+    remove_whole_file(files, directory, spare_file_name(number_));
+    copy_file(files, *storage_, from);
+  }
+  files.rename(from, path);
+  files.sync_directory(directory);
+  path_ = path;
+  storage_ = files.open(path_, open_mode::existing);
 }
 
 void log_segment::fill_ahead(std::uint64_t step_bytes, std::uint64_t segment_bytes) {

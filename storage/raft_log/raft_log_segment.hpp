@@ -19,11 +19,18 @@ inline constexpr std::uint32_t raft_log_format = 1;
 /// The first block of a segment describes it; batches follow.
 inline constexpr std::uint64_t first_batch_offset = block_bytes;
 
-/// "00000000000000a1.log", and ".spare" for a file that waits to be used again.
-std::string segment_file_name(segment_number number);
+inline constexpr std::string_view segment_suffix = ".seg";
+/// Required below `segment_name_feature_level`. Cleanup jobs delete such files.
+inline constexpr std::string_view old_segment_suffix = ".log";
+
+/// "00000000000000a1.seg", and ".spare" for a file that waits to be used again.
+std::string segment_file_name(segment_number number, std::string_view suffix = segment_suffix);
 std::string spare_file_name(segment_number number);
 std::optional<segment_number> parse_segment_file_name(std::string_view name);
 std::optional<segment_number> parse_spare_file_name(std::string_view name);
+
+/// Whether this is the name of a segment or a spare.
+bool is_log_file(std::string_view name);
 
 /// Fills the first block of a segment. @pre block.size() == block_bytes.
 void encode_segment_header(std::span<std::byte> block, segment_number number,
@@ -103,6 +110,10 @@ public:
   /// The padding after `used_bytes` is zeroed, as releases up to 0.5 require. It is ignored for the
   /// header.
   void rewrite(std::uint64_t begin, std::uint64_t used_bytes);
+
+  /// Gives the file the name `path`, in `directory`, durably. If another program has removed the
+  /// file, its content is copied there.
+  void move_to(file_system& files, const std::string& directory, const std::string& path);
 
 private:
   std::string path_;

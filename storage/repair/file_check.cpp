@@ -59,12 +59,12 @@ private:
 class segment_check {
 public:
   segment_check(std::string path, segment_number number) : path_(std::move(path)) {
-    const auto next = std::filesystem::path{path_}.replace_filename(segment_file_name(number + 1));
+    const auto next = segment_path(std::filesystem::path{path_}.parent_path(), number + 1);
     if (std::error_code missing; std::filesystem::exists(next, missing))
       next_ = read_segment_header(*open_uncached(next), next, number + 1);
     const auto header = read_segment_header(*content_, path_, number);
     // A file for the next segment has no header yet.
-    const auto previous = next.parent_path() / segment_file_name(number - 1);
+    const auto previous = segment_path(next.parent_path(), number - 1);
     if (std::error_code missing; !header && (next_ || !std::filesystem::exists(previous, missing)))
       fail_check(path_, "the segment header is unreadable");
     if (header) {
@@ -137,6 +137,12 @@ file_check start_check(const stored_file& what) {
 void check_file(const stored_file& what) {
   auto budget = INT64_MAX;
   start_check(what)(budget);
+}
+
+std::filesystem::path segment_path(const std::filesystem::path& directory, segment_number number) {
+  const auto old = directory / segment_file_name(number, old_segment_suffix);
+  std::error_code missing;
+  return std::filesystem::exists(old, missing) ? old : directory / segment_file_name(number);
 }
 
 bool is_log_segment(const std::string& path) {

@@ -1,8 +1,10 @@
 #pragma once
 
 #include "storage/fs/stored_file.hpp"
+#include "storage/raft_log/raft_log_record.hpp"
 
 #include <cstdint>
+#include <filesystem>
 #include <functional>
 #include <string>
 #include <vector>
@@ -25,5 +27,8 @@ bool is_log_segment(const std::string& path);
 
 /// Returns the segments in a directory of the Raft log, oldest first.
 std::vector<stored_file> segment_files(const std::string& directory);
+
+/// Returns the path of a segment, with the suffix that its file has.
+std::filesystem::path segment_path(const std::filesystem::path& directory, segment_number number);
 
 } // namespace troupe::storage

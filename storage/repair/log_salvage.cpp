@@ -91,8 +91,11 @@ void read_batches(const std::string& path, log_index applied,
 void append(entry next, salvaged_log& log) {
   auto& entries = log.entries;
   const auto same = entries.find(next.id.index);
-  if (same != entries.end() && same->second.id == next.id)
+  // A lone member may have written the entry again, as an empty one.
+  if (same != entries.end() && same->second.id == next.id) {
+    same->second = std::move(next);
     return;
+  }
   entries.erase(entries.lower_bound(next.id.index), entries.end());
   // A new leader may have replaced uncommitted entries in the records that are missing.
   if (const auto last = entries.empty() ? entry_id{} : entries.rbegin()->second.id;

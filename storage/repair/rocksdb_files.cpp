@@ -1,5 +1,6 @@
 #include "storage/repair/rocksdb_files.hpp"
 
+#include "storage/checkpoint/state_files.hpp"
 #include "storage/engine/engine.hpp"
 #include "storage/engine/rocksdb_comparator.hpp"
 #include "storage/engine/rocksdb_database.hpp"
@@ -197,7 +198,7 @@ bool rebuild_manifest(const std::filesystem::path& from, const std::filesystem::
   for (const auto* kind : {".blob", ".sst"})
     for (const auto& file : files.list(from.string())) {
       const auto number = std::strtoull(file.c_str(), nullptr, 10);
-      if (number == 0 || !file.ends_with(kind))
+      if (!is_store_file(file) || !file.ends_with(kind))
         continue;
       const auto path = std::filesystem::absolute(from / file);
       const auto size = std::filesystem::file_size(path);

@@ -3,6 +3,8 @@
 #include "storage/storage_error.hpp"
 
 #include <algorithm>
+#include <cerrno>
+#include <system_error>
 #include <utility>
 
 namespace troupe::storage {
@@ -97,12 +99,21 @@ void scrubber::check_first(const std::function<bool(const std::string& path)>& s
 
 void scrubber::on_failure(const storage_error& failure, std::vector<std::string>& found) {
   constexpr std::int64_t retry_delay = 2;
-  auto& [file, is_of_pass, has_failed] = tasks_.front();
+  constexpr int max_other_failures = 5;
+  auto& [file, is_of_pass, has_failed, other_failures] = tasks_.front();
   check_ = nullptr;
   // A compaction or the log's release may have removed it meanwhile.
   if (progress_.damaged.contains(file.path)
       || std::ranges::count(list_(), file.path, &stored_file::path) == 0)
     return;
+  // Without a free descriptor, the next file would fail too.
+  const bool is_starved =
+    std::string_view{failure.what()}.ends_with(std::generic_category().message(EMFILE));
+  if (failure.code() != errc::data_damaged && !is_starved
+      && ++other_failures == max_other_failures) {
+    skipped_.emplace_back(failure.what());
+    return;
+  }
   if (failure.code() != errc::data_damaged || !std::exchange(has_failed, true)) {
     paused_until_ = steps_ + retry_delay;
     return;

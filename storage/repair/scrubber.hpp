@@ -9,6 +9,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 namespace troupe::storage {
@@ -48,6 +49,12 @@ public:
   /// Does one second's work. Returns the error of each file that is newly damaged.
   std::vector<std::string> step(std::int64_t now);
 
+  /// Returns the errors of the files that were skipped since the last call, because their checks
+  /// kept failing for another reason than damage.
+  std::vector<std::string> take_skipped() {
+    return std::exchange(skipped_, {});
+  }
+
   const scrub_progress& progress() const {
     return progress_;
   }
@@ -65,6 +72,7 @@ private:
     /// False for a check out of turn, which does not move the position.
     bool is_of_pass = true;
     bool has_failed = false;
+    int other_failures = 0;
   };
 
   void plan(std::int64_t now);
@@ -77,6 +85,7 @@ private:
   std::int64_t period_;
   scrub_progress progress_;
   std::deque<task> tasks_;
+  std::vector<std::string> skipped_;
   /// The running check of the first task, if any.
   file_check check_;
   bool is_in_pass_ = false;

@@ -281,7 +281,7 @@ class State(Cluster):
         self.assertEqual(self.everywhere(self.alice.token), {OK})
         lagging.kill()
         expected = self.change_accounts()
-        needed = [max(member.data_dir.glob("log/*.log")) for member in running]
+        needed = [max(member.data_dir.glob("log/*.seg")) for member in running]
 
         def log_is_released():
             for _ in range(20):

@@ -116,7 +116,7 @@ class Secrets(AuthCase):
 
         # The search covers the places where these requests went.
         for member in members:
-            self.assertTrue(any(b"gateway-user" in files[path] for path in member.data_dir.glob("log/*.log")))
+            self.assertTrue(any(b"gateway-user" in files[path] for path in member.data_dir.glob("log/*.seg")))
         slow = [line for line in log_lines(members[1]) if line["msg"] == "request stats"]
         self.assertTrue(any("Authenticate" in str(line) for line in slow))
 

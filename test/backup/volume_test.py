@@ -96,7 +96,7 @@ class LiveDirectory(BackupCase):
             self.assertIn("not empty", self.ctl(*command, "--data-dir=new", f"--wal-dir={data}/log", code=1))
             self.assertIn("a member's store", self.ctl(*command, f"--data-dir={data}/state/new", code=128))
         for command in (("snapshot", "save", own, data / "state/CURRENT"),
-                        ("snapshot", "save", own, min(data.glob("log/*.log"))),
+                        ("snapshot", "save", own, min(data.glob("log/*.seg"))),
                         ("snapshot", "convert", "--to=etcd", "saved.db", "link/etcd.db"),
                         ("migrate", etcd, "--data-dir=new", "--save-snapshot=link/etcd.db"),
                         ("backup", "export", f"--from={self.location}", "--to=link/etcd.db"),

@@ -7,6 +7,7 @@ target_compile_options(failing_reads PRIVATE ${TROUPE_WARNINGS} -fno-sanitize=al
 troupe_python_test(damage_lone_member SCRIPT lone_member_test.py ARGUMENTS ${programs} WAITS COST 20)
 troupe_python_test(damage_cluster SCRIPT cluster_test.py ARGUMENTS ${programs} WAITS COST 40)
 troupe_python_test(damage_log_tail SCRIPT log_tail_test.py ARGUMENTS ${programs} WAITS COST 20)
+troupe_python_test(damage_other_programs SCRIPT other_programs_test.py ARGUMENTS ${programs} WAITS COST 20)
 if(NOT TROUPE_SANITIZE)
   troupe_python_test(damage_read_errors SCRIPT read_errors_test.py
     ARGUMENTS ${programs} $<TARGET_FILE:failing_reads> WAITS COST 40)

@@ -9,10 +9,11 @@ QUICK = ["--heartbeat-interval=30", "--election-timeout=300"]
 
 def tear(member, value):
     """Damages the batch that holds `value`, and removes what was written after it, as a power cut would."""
-    path = flip_in(member, "log/*.log", value)
+    path = flip_in(member, "log/*.seg", value)
     content = path.read_bytes()
     end = (content.rindex(value[-16:]) + 100) // BLOCK * BLOCK + BLOCK
     path.write_bytes(content[:end] + bytes(len(content) - end))
+    (member.data_dir / "log-end").unlink(missing_ok=True)
 
 
 class LogTail(DamageCase):
@@ -52,7 +53,7 @@ class LogTail(DamageCase):
             self.put(members[0], f"key{number}")
         members.settle()
         members[2].kill()
-        flip_in(members[2], "log/*.log", self.written["key2"])
+        flip_in(members[2], "log/*.seg", self.written["key2"])
         members[2].start()
         self.expect_all_keys(members)
         self.assertEqual(members[2].stop(), 0)
@@ -66,7 +67,7 @@ class LogTail(DamageCase):
         members.settle()
         members.kill()
         for number, member in enumerate(members):
-            flip_in(member, "log/*.log", self.written[f"key{number}"])
+            flip_in(member, "log/*.seg", self.written[f"key{number}"])
             member.start()
         self.expect_no_leader(members)
         self.assertIn("cannot read the end of its Raft log", ctl("--endpoints", members[0].address, "status").stdout)
@@ -83,7 +84,7 @@ class LogTail(DamageCase):
         members.settle()
         wait_until(lambda: members[-1].peer_url.encode() in (founder.data_dir / "members").read_bytes(), "its peers")
         members.kill()
-        flip_in(founder, "log/*.log", self.written["early"])
+        flip_in(founder, "log/*.seg", self.written["early"])
         founder.start()
         self.expect_no_leader([founder])
         founder.kill()

@@ -3,11 +3,12 @@
 Usage: lone_member_test.py TROUPE TROUPECTL
 """
 
+import os
 import queue
 import shutil
 
 import grpc
-from damage_case import API, PATIENCE_SECONDS, DamageCase, ctl, flip, flip_in, logged, main, wait_until
+from damage_case import API, BLOCK, PATIENCE_SECONDS, DamageCase, ctl, flip, flip_in, logged, main, wait_until
 
 
 class LoneMember(DamageCase):
@@ -43,13 +44,63 @@ class LoneMember(DamageCase):
         self.assertIn("has a damaged store", ctl("--endpoints", self.member.address, "status").stdout)
         self.put(self.member, "later")
 
-        self.call(self.member, "KV/DeleteRange", API.DeleteRangeRequest(key=b"new3"))
-        self.assertEqual(self.member.wait_end(), 1)
-        self.assertIn("troupectl salvage", self.member.log_tail(3))
+        self.stop()
         snapshot, lacks = self.salvage(self.members)
         self.assertEqual(lacks, ['The keys after "new2" up to and including "new3" may be missing or outdated'])
         del self.written["new3"]
         self.assertTrue(self.content_of(snapshot) == self.written)
+
+    def test_refuses_writes_to_a_damaged_key_and_no_later_member_applies_them(self):
+        self.members = self.found(1, name="young")
+        [member] = self.members
+        self.written = {}
+        for key in "damaged", "other":
+            self.put(member, key)
+        self.assertEqual(member.stop(), 0)
+        blob = flip_in(member, "state/*.blob", self.written["damaged"])
+        self.members.start()
+        put = API.PutRequest(key=b"damaged", value=b"refused")
+        both = [API.RequestOp(request_put=each) for each in (API.PutRequest(key=b"other"), put)]
+        for method, request in ("KV/Put", put), ("KV/DeleteRange", API.DeleteRangeRequest(key=b"a", range_end=b"z")):
+            self.assertIn("nothing was written", self.call(member, method, request).text)
+            self.put(member, "later")
+        self.assertNotIn("restarting", logged(member))
+        self.assertFalse(self.call(member, "KV/Txn", API.TxnRequest(success=both)).ok)
+        self.put(member, "later")
+        self.assertTrue(self.read(member, "other"))
+        member.kill()
+        self.expect_complete_salvage(self.members)
+        self.members.start()
+        self.assertIn("nothing was written", self.call(member, "KV/Put", put).text)
+        self.put(member, "last")
+        self.assertTrue(blob.exists())
+        self.expect_all_keys([self.joiner("learner", self.members)])
+
+    def test_a_physical_compaction_reports_a_damaged_table(self):
+        for _ in range(3):
+            self.put(self.member, "small", 1000)
+        self.stop()
+        flip_in(self.member, "state/*.sst", self.written["small"])
+        self.members.start()
+        for _ in range(2):
+            self.put(self.member, "zzz", 1000)
+        header = API.RangeResponse.FromString(self.call(self.member, "KV/Range", API.RangeRequest(key=b"zzz")).payload).header
+        answer = self.call(self.member, "KV/Compact", API.CompactionRequest(revision=header.revision, physical=True))
+        self.assertIn("corrupt", answer.text)
+
+    def test_refuses_a_shortened_log_until_the_loss_is_accepted(self):
+        applied = self.member.metric("etcd_server_proposals_applied_total")
+        record = self.member.data_dir / "log-end"
+        wait_until(lambda: record.exists() and record.read_bytes().endswith(b"%020d\n" % applied), "the record")
+        self.member.kill()
+        segment = max(self.member.data_dir.glob("log/*.seg"))
+        os.truncate(segment, segment.read_bytes().index(self.written["new3"]) // BLOCK * BLOCK)
+        self.expect_refusal(self.member, "has lost acknowledged entries", record, "troupectl salvage")
+        self.assertIn(f"but had reached entry {applied:.0f}", self.verify().stdout)
+        self.assertIn(f"the log ends with entry {applied:.0f}", "".join(self.salvage(self.members)[1]))
+        record.unlink()
+        self.members.start()
+        self.assertTrue(self.read(self.member, "new2"))
 
     def test_a_watch_of_previous_values_ends_only_its_stream(self):
         self.flush(self.members)
@@ -102,7 +153,7 @@ class LoneMember(DamageCase):
 
     def test_skips_damage_in_entries_that_the_state_holds(self):
         self.stop()
-        path = flip_in(self.member, "log/*.log", self.written["new2"])
+        path = flip_in(self.member, "log/*.seg", self.written["new2"])
         for _ in range(2):
             self.members.start()
             self.expect_all_keys(self.members)
@@ -113,15 +164,20 @@ class LoneMember(DamageCase):
 
     def test_refuses_a_hole_in_the_entries_that_it_needs(self):
         self.member.kill()
-        path = flip_in(self.member, "log/*.log", self.written["new2"])
+        path = flip_in(self.member, "log/*.seg", self.written["new2"])
         self.expect_refusal(self.member, path, "troupectl salvage")
         snapshot, lacks = self.salvage(self.members)
         self.assertIn('key:"new4"', "".join(lacks))
         self.assertEqual([key for key in self.content_of(snapshot) if key.startswith("new")], ["new0", "new1"])
+        [restored] = self.found(1, snapshot=snapshot, name="imported")
+        done = ctl("--endpoints", restored.address, "import", f"{snapshot}.unapplied.jsonl")
+        self.assertEqual(done.returncode, 0, done.stderr)
+        del self.written["new2"]
+        self.expect_all_keys([restored])
 
     def test_salvage_reads_a_segment_without_its_header(self):
         self.member.kill()
-        segment = max(self.member.data_dir.glob("log/*.log"))
+        segment = max(self.member.data_dir.glob("log/*.seg"))
         flip(segment, 100)
         self.expect_refusal(self.member, segment)
         self.expect_complete_salvage(self.members)

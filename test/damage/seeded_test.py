@@ -25,7 +25,7 @@ FILES = {
     "manifest": "state/MANIFEST-*",
     "current": "state/CURRENT",
     "options": "state/[IO]*",
-    "log": "log/*.log",
+    "log": "log/*.seg",
     "identity": "identity",
     "guard": "member/snap",
     "other": "[bms]*[dsbp]",  # bootstrap-id, members, member-stamp, scrub

@@ -30,7 +30,7 @@ entry entry_at(log_index index, term_t term) {
 std::map<std::string, std::string> segments_of(const sim::simulated_disk& disk) {
   std::map<std::string, std::string> files;
   for (const auto& path : disk.paths())
-    if (path.ends_with(".log"))
+    if (path.ends_with(".seg"))
       files[path] = disk.contents(path);
   return files;
 }

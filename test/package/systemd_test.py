@@ -410,7 +410,7 @@ class Cluster(Case):
         third.systemctl("stop", "troupe")
         first.shell(f"troupe-bench put {two} --total=150 --value-size=1000000 --streams=2 --connections=2")
         first.ctl(two, "defrag")
-        oldest = "/var/lib/troupe/log/0000000000000001.log"
+        oldest = "/var/lib/troupe/log/0000000000000001.seg"
         wait_until(lambda: not (first.exists(oldest) or second.exists(oldest)), "log compaction")
         first.run("systemd-run", "--unit=load", "troupe-bench", "put", two, "--duration=600", "--timeout=120")
         third.systemctl("start", "troupe")

@@ -164,7 +164,7 @@ class MixedCluster(unittest.TestCase):
 
     def release_log(self):
         """Makes all members delete the start of their log. The filler is in a branch that is not taken."""
-        needed = [max((member.data_dir / "log").glob("*.log")) for member in self.members]
+        needed = [max((member.data_dir / "log").glob("*.seg")) for member in self.members]
 
         def released():
             with Connection(API, self.members.leader(), "root") as store:

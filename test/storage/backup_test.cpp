@@ -1,6 +1,7 @@
 // Backups of random histories, restored into either engine, say the same as the store they came
 // from, at every revision that it could read. A failure names its seed.
 #include "messages/proto/record.pb.h"
+#include "storage/checkpoint/state_files.hpp"
 #include "storage/engine/rocksdb_blobs.hpp"
 #include "storage/mvcc/lease_key.hpp"
 #include "test/storage/backup_file.hpp"
@@ -421,7 +422,7 @@ TEST(backup_restore, writes_large_values_into_blob_files) {
   const auto file = take_backup(store.pin(), 100);
   backup_reader reader{"the file", source_of(file)};
   restore_state(reader, *machine.open("store"));
-  EXPECT_TRUE(storage::has_blob_files(machine.path("store")));
+  EXPECT_TRUE(storage::has_store_file(machine.path("store"), ".blob"));
 }
 
 INSTANTIATE_TEST_SUITE_P(both, backup_test,

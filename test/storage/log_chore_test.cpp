@@ -62,6 +62,47 @@ TEST_F(LogChores, TheNextFileKeepsStepWithThePresentOne) {
   EXPECT_THAT(blocks, testing::ElementsAre(6, 6, 12, 36, 64, 64));
 }
 
+TEST_F(LogChores, AnErasureLeavesNoFileThatHeldAnOldEntry) {
+  for (int round = 0; round < 5; ++round) {
+    append(45);
+    log->release(id(1, last - 40));
+    do_chores();
+  }
+  auto running = (append(63), log->release(id(1, last)), log->next_chore());
+  ASSERT_TRUE(running);
+  log->begin_erasure();
+  running->run();
+  log->take_back(std::move(*running));
+  EXPECT_EQ(log->erasure_end().value, last);
+  const log_retention kept{.most_bytes = UINT64_MAX, .newest_bytes = UINT64_MAX};
+  EXPECT_FALSE(log->release_oldest(id(1, last), {1}, kept)) << "a follower needs it";
+  while (log->release_oldest(id(1, last), {last}, kept)) {
+  }
+  do_chores();
+  EXPECT_FALSE(log->has_files_to_remove());
+  ASSERT_EQ(files().size(), 1U);
+  EXPECT_EQ(disk.contents(log_directory + "/" + files().front()).find("of term"),
+            std::string::npos);
+  append(1);
+  EXPECT_EQ(reopen(log).entries, make_entries(last, 1));
+}
+
+TEST_F(LogChores, KeepsTheOldSuffixUntilItIsAskedToRename) {
+  log.reset();
+  disk.rename(path_of(1), log_directory + "/" + segment_file_name({1}, old_segment_suffix));
+  log = open().log;
+  log->leave_chores();
+  append(100);
+  do_chores();
+  log->keep_files(false);
+  EXPECT_THAT(files(),
+              testing::AllOf(testing::SizeIs(3), testing::Each(testing::EndsWith(".log"))));
+  log->keep_files(true);
+  append(100);
+  EXPECT_THAT(files(), testing::Each(testing::EndsWith(".seg")));
+  expect_all_entries();
+}
+
 TEST_F(LogChores, AFileThatIsOnlyBegunIsWrittenAllTheSame) {
   append(31);
   do_chores();

@@ -62,14 +62,14 @@ protected:
   std::string newest() const {
     std::string result;
     for (const auto& [name, bytes] : image_)
-      if (name.ends_with(".log"))
+      if (name.ends_with(".seg"))
         result = name;
     return result;
   }
 
   std::string oldest() const {
     for (const auto& [name, bytes] : image_)
-      if (name.ends_with(".log"))
+      if (name.ends_with(".seg"))
         return name;
     return {};
   }
@@ -135,7 +135,7 @@ protected:
   content content_behind(const std::string& name) {
     const auto whole = image_;
     std::erase_if(
-      image_, [&](const auto& file) { return file.first.ends_with(".log") && file.first <= name; });
+      image_, [&](const auto& file) { return file.first.ends_with(".seg") && file.first <= name; });
     auto left = try_open("", "").value();
     image_ = whole;
     return left;
@@ -155,8 +155,8 @@ protected:
 };
 
 TEST_F(DamagedRaftLog, TheImageIsWorthIt) {
-  EXPECT_THAT(files(), ::testing::ElementsAre("0000000000000003.log", "0000000000000004.log",
-                                              "0000000000000005.log"));
+  EXPECT_THAT(files(), ::testing::ElementsAre("0000000000000003.seg", "0000000000000004.seg",
+                                              "0000000000000005.seg"));
   EXPECT_EQ(newest_batch(), (std::pair{2 * block_bytes, 4 * block_bytes}));
   EXPECT_EQ(content_of(open()), history_.back());
   // The newest file was recycled: behind its end stands what it held before.
@@ -223,7 +223,7 @@ TEST_F(DamagedRaftLog, AFileCutAtAnyByteShowsNoHalfBatch) {
 TEST_F(DamagedRaftLog, ABlockFromElsewhereIsNeverTaken) {
   auto [begin, end] = newest_batch();
   for (const auto& [name, bytes] : image_) {
-    for (std::size_t to = 0; to < bytes.size() && name.ends_with(".log"); to += block_bytes) {
+    for (std::size_t to = 0; to < bytes.size() && name.ends_with(".seg"); to += block_bytes) {
       for (const auto& [source_name, source] : image_) {
         for (std::size_t from = 0; from < source.size(); from += block_bytes) {
           auto damaged = bytes;

@@ -86,7 +86,7 @@ TEST_F(raft_log_restart, reuses_each_spare_file_once) {
       log->take_back(std::move(*chore));
     }
   }
-  EXPECT_THAT(files(), testing::Each(testing::EndsWith(".log")));
+  EXPECT_THAT(files(), testing::Each(testing::EndsWith(".seg")));
   disk.crash({.kept_percent = 0});
   EXPECT_EQ(reopen(log).entries, make_entries(7, 7));
 }
@@ -94,7 +94,7 @@ TEST_F(raft_log_restart, reuses_each_spare_file_once) {
 TEST_F(raft_log_restart, a_skip_frees_the_earlier_segments) {
   append(7);
   log->skip_to(id(2, 50));
-  EXPECT_THAT(files(), testing::Contains(testing::EndsWith(".log")).Times(1));
+  EXPECT_THAT(files(), testing::Contains(testing::EndsWith(".seg")).Times(1));
 }
 
 TEST_F(raft_log_restart, a_crash_in_a_skip_leaves_the_old_segments_without_effect) {

@@ -184,15 +184,15 @@ TEST_F(RaftLog, ReleaseRecyclesWholeSegments) {
   auto log = open().log;
   for (std::uint64_t i = 1; i <= 12; ++i)
     log->append(make_state(1, 0, 1, i - 1), make_entries(i, 1));
-  EXPECT_THAT(files(), ElementsAre("0000000000000001.log", "0000000000000002.log",
-                                   "0000000000000003.log", "0000000000000004.log"));
+  EXPECT_THAT(files(), ElementsAre("0000000000000001.seg", "0000000000000002.seg",
+                                   "0000000000000003.seg", "0000000000000004.seg"));
   log->release(id(1, 7));
   EXPECT_EQ(log->before_first(), id(1, 6));
   EXPECT_THAT(files(), ElementsAre("0000000000000001.spare", "0000000000000002.spare",
-                                   "0000000000000003.log", "0000000000000004.log"));
+                                   "0000000000000003.seg", "0000000000000004.seg"));
   log->append(std::nullopt, make_entries(13, 1));
-  EXPECT_THAT(files(), ElementsAre("0000000000000001.spare", "0000000000000003.log",
-                                   "0000000000000004.log", "0000000000000005.log"));
+  EXPECT_THAT(files(), ElementsAre("0000000000000001.spare", "0000000000000003.seg",
+                                   "0000000000000004.seg", "0000000000000005.seg"));
   auto found = reopen(log);
   EXPECT_EQ(found.before_first, id(1, 6));
   EXPECT_EQ(found.entries, make_entries(7, 7));
@@ -399,9 +399,16 @@ TEST_F(RaftLog, RefusesAnotherMembersLog) {
   EXPECT_EQ(code_of([&] { open(); }), errc::none);
 }
 
-TEST_F(RaftLog, RefusesADirectoryOfSomethingElse) {
+TEST_F(RaftLog, IgnoresTheFilesOfOtherPrograms) {
   disk.make_directory(log_directory);
-  disk.set_contents(log_directory + "/0000000000000001.wal", "etcd");
+  disk.set_contents(log_directory + "/etcd.log", "text");
+  open();
+  EXPECT_THAT(files(), ElementsAre("0000000000000001.seg", "etcd.log"));
+}
+
+TEST_F(RaftLog, RefusesSparesWithoutASegment) {
+  disk.make_directory(log_directory);
+  disk.set_contents(log_directory + "/0000000000000001.spare", "");
   EXPECT_EQ(code_of([&] { open(); }), errc::data_foreign);
 }
 

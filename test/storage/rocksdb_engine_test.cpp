@@ -1,5 +1,6 @@
 // What only the RocksDB engine has: processes that are killed, files that are damaged, a disk that
 // refuses.
+#include "storage/checkpoint/state_files.hpp"
 #include "storage/engine/rocksdb_engine.hpp"
 #include "storage/engine/rocksdb_options.hpp"
 #include "test/storage/engine_machine.hpp"
@@ -13,6 +14,7 @@
 #include <gtest/gtest.h>
 #include <mutex>
 #include <random>
+#include <set>
 #include <string>
 #include <sys/resource.h>
 #include <sys/stat.h>
@@ -204,14 +206,44 @@ errc refusal(rocksdb_machine& machine, std::string* text = nullptr) {
   }
 }
 
-TEST(rocksdb_engine, a_directory_with_other_files_is_refused_and_left_alone) {
+TEST(rocksdb_engine, ignores_other_files_and_has_none_that_looks_like_a_log) {
   rocksdb_machine machine;
   fs::create_directories(machine.path("store"));
-  std::ofstream{machine.path("store") / "letter.txt"} << "dear";
-  std::string text;
-  EXPECT_EQ(refusal(machine, &text), errc::data_foreign);
-  EXPECT_THAT(text, testing::HasSubstr("letter.txt"));
-  EXPECT_EQ(std::distance(fs::directory_iterator{machine.path("store")}, {}), 1);
+  const std::set<std::string> foreign{"letter.txt", "20270106.log", "1.sst", "LOG.old.1",
+                                      "CURRENT.bak"};
+  for (const auto& name : foreign)
+    std::ofstream{machine.path("store") / name} << "dear";
+  for (const int revision : {2, 3}) {
+    const auto store = machine.open("store");
+    const auto batch = store->make_batch();
+    batch->put_version("a", revision, "v");
+    store->write(*batch);
+    store->compact(true);
+    std::set<std::string> others;
+    for (const auto& entry : fs::directory_iterator{machine.path("store")})
+      if (const auto name = entry.path().filename().string();
+          !is_store_file(name) || name.ends_with(".log"))
+        others.insert(name);
+    EXPECT_EQ(others, foreign);
+  }
+}
+
+TEST(rocksdb_engine, refuses_to_flush_once_its_manifest_is_removed) {
+  rocksdb_machine machine;
+  const auto store = machine.open("store");
+  const auto batch = store->make_batch();
+  for (const auto* name : {"LOCK", "MANIFEST-"}) {
+    for (const auto& entry : fs::directory_iterator{machine.path("store")})
+      if (entry.path().filename().string().starts_with(name))
+        fs::remove(entry);
+    batch->clear();
+    batch->put(family::meta, name, "v");
+    store->write(*batch);
+    if (name == std::string_view{"LOCK"})
+      EXPECT_NO_THROW(store->flush());
+    else
+      EXPECT_THROW(store->flush(), storage_error);
+  }
 }
 
 TEST(rocksdb_engine, a_missing_data_file_is_refused) {

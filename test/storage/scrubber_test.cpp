@@ -105,6 +105,18 @@ TEST_F(scrub, a_single_failed_check_is_no_damage) {
   EXPECT_THAT(run(one, 20), testing::IsEmpty());
 }
 
+TEST_F(scrub, skips_a_file_that_keeps_failing_for_another_reason) {
+  const auto unreadable = file_ending(".blob").path;
+  const auto damaged = file_ending(".sst").path;
+  std::filesystem::remove(unreadable);
+  std::filesystem::create_symlink(unreadable, unreadable);
+  flip(damaged, 10);
+  auto one = make();
+  EXPECT_THAT(run(one, 60), testing::ElementsAre(testing::HasSubstr(damaged)));
+  EXPECT_THAT(one.take_skipped(), testing::ElementsAre(testing::HasSubstr(unreadable)));
+  EXPECT_GT(one.progress().finished, 0);
+}
+
 TEST_F(scrub, a_lack_of_descriptors_is_no_damage) {
 #ifdef __SANITIZE_ADDRESS__
   GTEST_SKIP() << "UBSan needs a free descriptor to check a vtable pointer";

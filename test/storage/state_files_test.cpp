@@ -133,8 +133,12 @@ TEST_F(state_files_test, what_is_kept_stays_and_the_rest_goes) {
   EXPECT_EQ(disk_.list(path("incoming")), (std::vector<std::string>{"b", "d"}));
   EXPECT_EQ(fs::file_size(path("incoming/b")), 1u);
   EXPECT_EQ(fs::file_size(path("incoming/d")), 0u);
-  incoming_state later{disk_, path("incoming")};
-  EXPECT_TRUE(disk_.list(path("incoming")).empty()) << "nobody knows what an earlier process left";
+}
+
+TEST_F(state_files_test, removes_what_an_earlier_process_left_and_no_other_file) {
+  incoming_state{disk_, path("incoming")}.begin({{"000007.sst", 1, 0}, {"snapshot.db", 1, 0}}, {});
+  const incoming_state later{disk_, path("incoming")};
+  EXPECT_EQ(disk_.list(path("incoming")), std::vector<std::string>{"snapshot.db"});
 }
 
 TEST_F(state_files_test, a_piece_beyond_the_file_is_refused) {

@@ -19,8 +19,8 @@ namespace fs = std::filesystem;
 
 using file_map = std::map<std::string, std::string>;
 
-const file_map old_store{{"1.sst", "old"}, {"2.sst", "only old"}, {"CURRENT", "a"}};
-const file_map new_store{{"1.sst", "new"}, {"3.sst", ""}, {"CURRENT", "b"}};
+const file_map old_store{{"000001.sst", "old"}, {"000002.sst", "only old"}, {"CURRENT", "a"}};
+const file_map new_store{{"000001.sst", "new"}, {"000003.sst", ""}, {"CURRENT", "b"}};
 
 /// The real disk, until a number of changes have been made.
 class failing_disk final : public file_system {
@@ -141,7 +141,7 @@ TEST(state_install, keeps_only_the_last_replaced_store_and_can_be_interrupted) {
     for (int changes = 0; !done; ++changes) {
       const linked_state data{parent};
       const fs::path staging = states.prepare_staging(data.state);
-      write_files(staging / replaced_name, {{"9.sst", "older"}});
+      write_files(staging / replaced_name, {{"000009.sst", "older"}});
       write_files(staging / incoming_name, new_store);
       done = completes(changes, [&](auto& first) { first.keep_replaced(data.state); });
       EXPECT_EQ(states.keep_replaced(data.state), (staging / replaced_name).string());
@@ -150,6 +150,29 @@ TEST(state_install, keeps_only_the_last_replaced_store_and_can_be_interrupted) {
       EXPECT_EQ(files_in(staging / replaced_name), old_store);
       EXPECT_EQ(files_in(data.state), new_store);
     }
+  }
+}
+
+TEST(state_install, leaves_the_files_of_other_programs_in_place_at_every_step) {
+  posix_file_system disk;
+  directory_state_files states{disk};
+  const file_map foreign{{"snapshot.db", "x"}, {"CURRENT.bak", "x"}, {"20270106.log", "x"}};
+  bool done = false;
+  for (int changes = 0; !done; ++changes) {
+    const linked_state data{fs::temp_directory_path()};
+    for (const auto& directory :
+         {data.volume, data.root / incoming_name, data.root / outgoing_name})
+      write_files(directory, foreign);
+    write_files(data.incoming, new_store);
+    write_files(data.root / outgoing_name, old_store);
+    done = completes(changes, [&](auto& first) { first.install(data.incoming, data.state); });
+    states.install(data.incoming, data.state);
+    states.prepare_staging(data.state);
+    auto expected = new_store;
+    expected.insert(foreign.begin(), foreign.end());
+    EXPECT_EQ(files_in(data.volume), expected) << changes;
+    EXPECT_EQ(files_in(data.incoming), foreign) << changes;
+    EXPECT_EQ(files_in(data.root / outgoing_name), foreign) << changes;
   }
 }
 

@@ -144,7 +144,7 @@ class Durability(Case):
                 caller.call("KV/Put", key=f"large{number}".encode(), value=os.urandom(1 << 20))
         for server in (leader, other):
             self.troupectl("--endpoints", server.address, *LONG_TIMEOUTS, "defrag")
-            first = server.data_dir / "log" / "0000000000000001.log"
+            first = server.data_dir / "log" / "0000000000000001.seg"
             wait_until(lambda first=first: not first.exists(), "the release of the log")
         restart(away)
         away.wait_for_snapshot()

@@ -6,6 +6,7 @@
 #include "actors/runtime/failure/failure.hpp"
 #include "actors/runtime/resources/thread_name.hpp"
 #include "actors/scheduler/port_system_config.hpp"
+#include "storage/fs/standard_streams.hpp"
 
 #include <algorithm>
 #include <caf/actor_system.hpp>
@@ -248,6 +249,7 @@ std::shared_ptr<caf::actor_system> client_io_system() {
   const std::lock_guard lock{mutex};
   auto running = current.lock();
   if (running == nullptr) {
+    reserve_standard_streams();
     current = running = std::make_shared<parts>();
     running->system.middleman().backend().post([] { name_this_thread("troupe-grpc"); });
     release_caf_logger();

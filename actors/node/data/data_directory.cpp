@@ -3,12 +3,15 @@
 #include "actors/node/data/known_members.hpp"
 #include "messages/ensure.hpp"
 #include "messages/proto/record.pb.h"
+#include "storage/checkpoint/state_files.hpp"
 #include "storage/fs/whole_file.hpp"
 #include "storage/raft_log/raft_log_segment.hpp"
 #include "storage/storage_error.hpp"
 
 #include <algorithm>
 #include <filesystem>
+#include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <span>
 
 namespace troupe {
@@ -48,9 +51,11 @@ void write_identity(storage::file_system& files, const std::string& directory,
                             std::as_bytes(std::span{bytes}));
 }
 
-/// Empty `log/` and `state/` directories are normal in a new data directory: they are mount points.
+/// `log/` and `state/` without data are normal in a new data directory: they may be mount points.
 void check_empty(const storage::file_system& files, const std::string& directory,
                  const std::string& name) {
+  if (name == "log" && std::filesystem::is_regular_file(directory + "/log"))
+    return;
   std::string found = name + "/";
   try {
     if (std::ranges::none_of(files.list(directory + "/" + name), is_data_name))
@@ -64,6 +69,38 @@ void check_empty(const storage::file_system& files, const std::string& directory
                                               "salvage` saves what is readable in this one"};
 }
 
+std::optional<data_identity> segment_owner(storage::file_system& files,
+                                           const std::filesystem::path& path) {
+  const auto number = storage::parse_segment_file_name(path.filename().string());
+  const auto header =
+    number
+      ? storage::read_segment_header(*files.open(path, storage::open_mode::existing), path, *number)
+      : std::nullopt;
+  return header ? std::optional{data_identity{header->cluster, header->member}} : std::nullopt;
+}
+
+/// Refuses a directory that was copied over one of another cluster. @pre `members` is the other's.
+void refuse_leftovers(storage::file_system& files, const std::string& path,
+                      const std::filesystem::path& log, const data_identity& own) {
+  std::vector<std::string> leftovers;
+  bool has_own_log = false;
+  for (const auto& name : files.list(log)) {
+    const auto owner = segment_owner(files, log / name);
+    has_own_log |= owner && owner->cluster == own.cluster;
+    if (owner && owner->cluster != own.cluster)
+      leftovers.push_back(log / name);
+  }
+  for (const auto& name : files.list(path))
+    if (is_member_file(name) && name != data_directory::identity_name)
+      leftovers.push_back(std::filesystem::path{path} / name);
+  if (has_own_log)
+    throw storage_error{errc::data_foreign,
+                        fmt::format("{} has leftover files of another cluster ({}): it was copied "
+                                    "over an old data directory. Move it away, and restore or copy "
+                                    "the data into an empty directory",
+                                    path, fmt::join(leftovers, ", "))};
+}
+
 /// Returns whether `members` and the log, which have checksums, agree on another identity.
 bool is_contradicted(storage::file_system& files, const data_directory& directory,
                      const std::string& path, const data_identity& claimed) {
@@ -75,6 +112,8 @@ bool is_contradicted(storage::file_system& files, const data_directory& director
   if (!noted || knows(claimed))
     return false;
   const auto owner = log_owner(files, directory.log_path());
+  if (owner && !noted->now.members.empty() && noted->now.cluster != claimed.cluster)
+    refuse_leftovers(files, path, directory.log_path(), claimed);
   return owner && knows(*owner)
          && (owner->cluster != claimed.cluster || owner->member != claimed.member);
 }
@@ -82,17 +121,11 @@ bool is_contradicted(storage::file_system& files, const data_directory& director
 } // namespace
 
 std::optional<data_identity> log_owner(storage::file_system& files, const std::string& log_path) {
-  if (!std::filesystem::exists(log_path))
+  if (!std::filesystem::is_directory(log_path))
     return std::nullopt;
-  for (const auto& name : files.list(log_path)) {
-    const auto number = storage::parse_segment_file_name(name);
-    if (!number)
-      continue;
-    const auto path = (std::filesystem::path{log_path} / name).string();
-    const auto segment = files.open(path, storage::open_mode::existing);
-    if (const auto header = storage::read_segment_header(*segment, path, *number))
-      return data_identity{header->cluster, header->member};
-  }
+  for (const auto& name : files.list(log_path))
+    if (const auto owner = segment_owner(files, std::filesystem::path{log_path} / name))
+      return owner;
   return std::nullopt;
 }
 
@@ -108,12 +141,13 @@ storage_error damage_error(const std::string& what, const std::string& data_dir)
 
 bool is_member_file(std::string_view name) {
   return name == data_directory::identity_name || name == "bootstrap-id" || name == "forced"
-         || name == "installation" || name == "members" || name == "quarantine"
+         || name == "installation" || name == "members" || name == "quarantine" || name == "log-end"
          || name == "lost-tail" || name == "scrub" || name == "witness";
 }
 
 bool is_data_name(const std::string& name) {
-  return name != "lost+found" && name != "LOCK";
+  return (storage::is_store_file(name) && name != "LOCK") || storage::is_log_file(name)
+         || storage::is_staging_name(name);
 }
 
 data_directory::data_directory(storage::file_system& files, std::string path)

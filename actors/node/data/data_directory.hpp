@@ -21,7 +21,8 @@ struct data_identity {
   friend bool operator==(const data_identity&, const data_identity&) = default;
 };
 
-/// Returns false for the names that a directory without data may hold: lost+found and a lock file.
+/// Returns whether a name in `state/` or in a log's directory is that of a member's data. A lock
+/// file and the files of other programs are not.
 bool is_data_name(const std::string& name);
 
 /// Returns the owner that the first readable segment header in a log's directory names.
@@ -43,6 +44,7 @@ bool is_member_file(std::string_view name);
 ///   installation   which entry it ends with; it is whole and takes the place of `state/`
 ///   members    who the others are, for a member that cannot read its state; known_members.hpp
 ///   quarantine the state is wrong, or was; see quarantine.hpp
+///   log-end    an entry that the log has reached; see directory_upkeep.hpp
 ///   lost-tail  what an unreadable end of the log may have held; see log_recovery.hpp
 ///   scrub      the progress of the scrub; see member_scrub.hpp
 ///   outgoing/  a checkpoint of the state, while another member gets it
@@ -62,6 +64,8 @@ public:
   static constexpr const char* restoring_name = "restoring";
   static constexpr const char* disowned_name = "disowned";
   static constexpr const char* fixtures_name = "fixtures";
+  /// The log's directory if another program uses the name `log`.
+  static constexpr const char* other_log_name = "raft-segments";
 
   /// Makes the directory, 0700 and durably in its parent, if it is missing. The parent must exist.
   data_directory(storage::file_system& files, std::string path);

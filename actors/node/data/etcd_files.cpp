@@ -33,7 +33,8 @@ bool holds_etcd_data(const fs::path& data_dir) {
   if (error == std::errc::permission_denied)
     return fs::exists(member, error) && !fs::exists(data_dir / member_stamp_name, error);
   // --wal-dir may have put Troupe's own log there.
-  return fs::exists(member / "wal", error) && !holds_extension(member / "wal", ".log");
+  return fs::exists(member / "wal", error) && !holds_extension(member / "wal", ".seg")
+         && !holds_extension(member / "wal", ".log");
 }
 
 void refuse_etcd_data(const fs::path& data_dir) {

@@ -19,7 +19,7 @@ namespace fs = std::filesystem;
 using storage::storage_error;
 
 bool holds_log(const storage::file_system& files, const fs::path& directory) {
-  return fs::exists(directory)
+  return fs::is_directory(directory)
          && std::ranges::any_of(files.list(directory.string()), [](const std::string& name) {
               return storage::parse_segment_file_name(name).has_value();
             });
@@ -28,6 +28,18 @@ bool holds_log(const storage::file_system& files, const fs::path& directory) {
 /// The log is created before these files, so with one of them a missing log was lost.
 bool has_started(const fs::path& data_dir) {
   return fs::exists(data_dir / "state/CURRENT") || fs::exists(data_dir / "members");
+}
+
+/// Whether `path` is a file, or a directory with files such as a server's log. Whatever tidies
+/// those may not look at their names.
+bool is_used_by_others(const fs::path& path) {
+  if (!fs::is_directory(path))
+    return fs::exists(path);
+  return std::ranges::any_of(fs::directory_iterator{path}, [](const auto& entry) {
+    const auto name = entry.path().filename().string();
+    return entry.is_regular_file() && name != "LOCK" && !name.starts_with('.')
+           && !is_data_name(name);
+  });
 }
 
 bool is_same(const fs::path& a, const fs::path& b) {
@@ -71,7 +83,8 @@ void check_new_wal_dir(const fs::path& wal_dir, const fs::path& data_dir) {
   if (!fs::exists(wal_dir))
     return;
   for (const auto& entry : fs::directory_iterator{wal_dir})
-    if (const auto name = entry.path().filename().string(); is_data_name(name))
+    if (const auto name = entry.path().filename().string();
+        is_data_name(name) || is_member_file(name))
       throw storage_error{errc::data_foreign,
                           "--wal-dir " + wal_dir.string() + " is not empty (" + name
                             + "), but data directory " + data_dir.string()
@@ -88,6 +101,8 @@ fs::path find_log(storage::file_system& files, const fs::path& data_dir, const f
     return place;
   if (recorded != inside || has_started(data_dir))
     refuse_missing_log(place, recorded);
+  if (is_used_by_others(inside))
+    return place == inside ? data_dir / data_directory::other_log_name : place;
   return fs::exists(inside) ? inside : place;
 }
 
@@ -97,7 +112,8 @@ void place_log(storage::file_system& files, const fs::path& data_dir, const fs::
   const fs::path recorded = directory.log_path();
   const auto place = find_log(files, data_dir, wal_dir);
   const bool is_new = !holds_log(files, place);
-  if (const auto wanted = wal_dir.empty() ? recorded : wal_dir; !is_same(wanted, place))
+  if (const auto wanted = wal_dir.empty() ? recorded : wal_dir;
+      !is_same(wanted, place) && wanted != data_dir / "log")
     log::warn("ignoring --wal-dir because the data directory already has a log directory",
               {{"wal-dir", wanted}, {"log-dir", place}});
   if (is_new || place != recorded) {

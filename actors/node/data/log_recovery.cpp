@@ -1,6 +1,7 @@
 #include "actors/node/data/log_recovery.hpp"
 
 #include "actors/node/data/data_directory.hpp"
+#include "actors/node/data/directory_upkeep.hpp"
 #include "actors/node/data/known_members.hpp"
 #include "actors/runtime/log/log.hpp"
 #include "storage/fs/whole_file.hpp"
@@ -74,6 +75,8 @@ member_log recover_log(storage::file_system& files, const std::string& data_dir,
   const auto noted = noted_members(files, data_dir);
   const bool has_peers = noted && noted->now.voters().size() > 1;
   const auto held = options.held;
+  // With peers, the leader has the entries, and refuses a member that forgot them.
+  const auto recorded = has_peers ? log_index{} : read_log_end(files, data_dir);
   member_log result{.lost = read_lost_tail(files, data_dir)};
   auto& lost = result.lost;
   options.accept = [&](const storage::raft_log_index& index, const storage::lost_tail& now) {
@@ -81,6 +84,13 @@ member_log recover_log(storage::file_system& files, const std::string& data_dir,
     if (!has_peers && now.was_synced && now.last > readable)
       throw storage::storage_error{errc::data_damaged,
                                    now.place + ": the Raft log has lost acknowledged entries"};
+    if (recorded > readable.index)
+      throw storage::storage_error{
+        errc::data_damaged,
+        fmt::format("the Raft log has lost acknowledged entries: it ends with entry {}, but had "
+                    "reached entry {}. A file is damaged, truncated or an old copy. To serve what "
+                    "is left, delete {}/log-end",
+                    readable.index.value, recorded.value, data_dir)};
     const bool was_missing = lost.last > readable;
     lost.was_synced = now.was_synced || (was_missing && lost.was_synced);
     lost.last = std::max(lost.last, now.last);

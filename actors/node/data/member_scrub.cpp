@@ -66,6 +66,8 @@ bool member_scrub::step(std::int64_t unix_seconds) try {
                "by itself. For a lone member, see `troupectl salvage --help`",
                {{"error", error}});
   }
+  for (const auto& error : scrubber_.take_skipped())
+    log::error("the scrub cannot read a file, and skips it in this pass", {{"error", error}});
   if (scrubber_.damaged_store_files() > 0)
     unlocated_since_.reset();
   publish();

@@ -95,8 +95,9 @@ void move_member(storage::file_system& files, const fs::path& outer, const fs::p
   for (const auto& name : files.list(outer.string())) {
     if (name == data_directory::identity_name
         || !(is_member_file(name) || storage::is_staging_name(name) || name == "log"
-             || name == "state" || name == "diverged" || name == data_directory::fixtures_name
-             || name == data_directory::disowned_name || name == data_directory::restoring_name))
+             || name == data_directory::other_log_name || name == "state" || name == "diverged"
+             || name == data_directory::fixtures_name || name == data_directory::disowned_name
+             || name == data_directory::restoring_name))
       continue;
     struct statx found{};
     ::statx(AT_FDCWD, (outer / name).c_str(), AT_SYMLINK_NOFOLLOW, STATX_TYPE, &found);

@@ -1,6 +1,5 @@
 #include "actors/node/data/old_files.hpp"
 
-#include "actors/node/data/etcd_files.hpp"
 #include "actors/node/data/known_members.hpp"
 #include "actors/node/data/log_directory.hpp"
 #include "actors/node/data/member_directory.hpp"
@@ -12,6 +11,7 @@
 
 #include <algorithm>
 #include <fmt/format.h>
+#include <functional>
 #include <sys/stat.h>
 #include <system_error>
 
@@ -90,23 +90,14 @@ void old_files::set_aside(const data_identity& next) {
 }
 
 void old_files::move_all() {
-  const auto lock = fs::exists(log_) ? files_.lock_directory(log_.string()) : nullptr;
+  const auto lock = fs::is_directory(log_) ? files_.lock_directory(log_.string()) : nullptr;
   directory_.disown("the member was replaced, and its files are being set aside");
   for (const auto& name : names_in(root_ / "state"))
     if (is_data_name(name))
       move_into(draft_ / "state", root_ / "state" / name);
-  // The segments go last: they show that the other files in the directory belong to the log.
-  const auto segments = log_names();
-  if (!segments.empty() || log_ == root_ / "log")
-    for (const auto& name : names_in(log_))
-      if (is_data_name(name) && !std::ranges::binary_search(segments, name))
-        move_into(draft_ / "log", log_ / name);
-  for (const auto& name : segments)
+  for (const auto& name : log_names())
     move_into(draft_ / "log", log_ / name);
   fs::remove(root_ / member_stamp_name);
-  // A new log needs an empty directory. The next start creates the guard again.
-  if (const auto guard = root_ / etcd_guard_path; guard.parent_path() == log_)
-    fs::remove(guard);
   for (const auto& name : names_in(root_))
     if (storage::is_staging_name(name) || is_member_file(name))
       move_into(draft_, root_ / name);
@@ -122,14 +113,12 @@ void old_files::move_all() {
 }
 
 std::vector<std::string> old_files::names_in(const fs::path& directory) const {
-  return fs::exists(directory) ? files_.list(directory.string()) : std::vector<std::string>{};
+  return fs::is_directory(directory) ? files_.list(directory.string()) : std::vector<std::string>{};
 }
 
 std::vector<std::string> old_files::log_names() const {
   auto names = names_in(log_);
-  std::erase_if(names, [](const std::string& name) {
-    return !storage::parse_segment_file_name(name) && !storage::parse_spare_file_name(name);
-  });
+  std::erase_if(names, std::not_fn(storage::is_log_file));
   return names;
 }
 

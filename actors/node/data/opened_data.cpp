@@ -387,7 +387,9 @@ storage::raft_log_options log_options(const node_config& config, const data_iden
           .salt = draw(config, identity.member, {}),
           .segment_bytes = config.log_segment_bytes,
           .fill_bytes = config.log_fill_bytes,
-          .return_entries = false};
+          .return_entries = false,
+          // The cluster that it joins may still be rolled back.
+          .suffix = identity.joined ? storage::old_segment_suffix : storage::segment_suffix};
 }
 
 engine_opener rocksdb_opener(const node_config& config) {

@@ -25,7 +25,8 @@ std::string incoming_of(const opened_data& data) {
 }
 
 /// Returns nothing if the two states lack a record in common, or are too far apart.
-std::optional<entry_id> merge_with_own(const opened_data& data, const std::string& merged,
+std::optional<entry_id> merge_with_own(const opened_data& data, storage::state_files& states,
+                                       const std::string& merged,
                                        const std::function<void()>& poll) {
   const storage::rocksdb_engine received{incoming_of(data),
                                          side_engine(storage::store_access::salvage)};
@@ -39,7 +40,7 @@ std::optional<entry_id> merge_with_own(const opened_data& data, const std::strin
   for (int order = 0; order < 2; ++order, std::swap(copies[0], copies[1])) {
     if (!copies[0].is_exact)
       continue;
-    std::filesystem::remove_all(merged);
+    states.remove(merged);
     storage::rocksdb_engine to{merged, side_engine(storage::store_access::write)};
     if (mvcc::merge_states(copies, to, mvcc::merge_scope::with_history, poll).empty())
       return copies[0].state.applied;
@@ -79,18 +80,16 @@ entry_id merge_received(storage::file_system& disk, const opened_data& data,
                         const std::function<void()>& poll) {
   log::warn("the received snapshot is damaged too; merging it with this member's state");
   const auto merged = incoming_of(data) + ".tmp";
+  storage::directory_state_files states{disk};
   try {
-    const auto at = merge_with_own(data, merged, poll);
+    const auto at = merge_with_own(data, states, merged, poll);
     if (!at)
       throw storage::storage_error{errc::data_damaged,
                                    "neither this member nor the sender can read some records"};
-    std::filesystem::remove_all(incoming_of(data));
-    disk.rename(merged, incoming_of(data));
-    disk.sync_directory(data.staging);
+    states.install(merged, incoming_of(data));
     return *at;
   } catch (const std::runtime_error& failure) {
-    std::error_code ignored;
-    std::filesystem::remove_all(merged, ignored);
+    states.remove(merged);
     throw storage::storage_error{errc::data_damaged, failure.what()};
   }
 }

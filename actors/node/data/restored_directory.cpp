@@ -33,12 +33,18 @@ const std::string lock_name = "LOCK";
 const std::array<std::string, 2> identity_names{
   data_directory::identity_name, std::string{data_directory::identity_name} + ".new"};
 
-/// The names of the data in a directory; none if there is no directory.
-std::vector<std::string> names_in(const fs::path& directory) {
+/// Hidden files, lost+found and a lock file leave a directory empty.
+bool is_content(const std::string& name) {
+  return !name.starts_with('.') && name != "lost+found" && name != lock_name;
+}
+
+/// Returns the names in a directory that `selects` accepts; none if there is no directory.
+std::vector<std::string> names_in(const fs::path& directory,
+                                  bool (*selects)(const std::string&) = is_content) {
   std::vector<std::string> names;
   if (fs::exists(directory))
     for (const auto& found : fs::directory_iterator{directory})
-      if (auto name = found.path().filename().string(); is_data_name(name))
+      if (auto name = found.path().filename().string(); selects(name))
         names.push_back(std::move(name));
   return names;
 }
@@ -80,7 +86,7 @@ void remove_content(const target& where, storage::file_system& files) {
   for (const auto& volume : where.volumes()) {
     if (!fs::exists(volume))
       continue;
-    for (const auto& name : names_in(volume))
+    for (const auto& name : names_in(volume, is_data_name))
       fs::remove_all(volume / name);
     fs::remove(volume / lock_name);
     files.sync_directory(volume.string());
@@ -196,8 +202,8 @@ void check_target(const target& where) {
   refuse_etcd_data(where.root);
   const bool unfinished = fs::exists(where.root / data_directory::restoring_name);
   if (!unfinished
-      && !(where.other_names().empty() && names_in(where.root / "state").empty()
-           && names_in(where.root / "log").empty()))
+      && !(where.other_names().empty() && names_in(where.root / "state", is_data_name).empty()
+           && names_in(where.root / "log", is_data_name).empty()))
     throw storage_error{errc::data_foreign, "data-dir \"" + where.root.string()
                                               + "\" not empty or could not be read; restore into a "
                                                 "new or empty directory"};

@@ -21,6 +21,10 @@ public:
     return *store_;
   }
 
+  /// Rewrites the store, and deletes the files of the Raft log that it no longer needs.
+  /// @throws storage_error
+  void defragment();
+
 private:
   /// If root has run the tool, gives the files that it created to the owner of the directory.
   struct owner_keeper {
@@ -29,6 +33,7 @@ private:
     std::filesystem::path directory;
   };
 
+  const std::string root_;
   storage::posix_file_system files_;
   std::unique_ptr<storage::directory_lock> lock_;
   owner_keeper owner_;

@@ -3,6 +3,7 @@
 #include "actors/admission/memory_plan.hpp"
 #include "actors/lease/load_leases.hpp"
 #include "actors/node/data/bootstrap_id_file.hpp"
+#include "actors/node/data/directory_upkeep.hpp"
 #include "actors/node/data/divergence_marker.hpp"
 #include "actors/node/data/installation.hpp"
 #include "actors/node/data/member_scrub.hpp"
@@ -49,6 +50,10 @@ auto spawn_host(blocking_pool& pool, bool blocks, Behavior behavior, Host host) 
   return blocks ? pool.spawn(behavior, shared) : pool.system().spawn(behavior, shared);
 }
 
+bool is_on_real_disk(const state_transfer& transfer) {
+  return dynamic_cast<storage::directory_state_files*>(transfer.files.get()) != nullptr;
+}
+
 /// The store actor, as a `thread_owner`.
 apply::store_actor::behavior_type inlining_store_behavior(
   inlining::thread_owner<apply::store_actor::stateful_base<apply::store_actor_state>>* self,
@@ -66,7 +71,8 @@ watch::history_service::behavior_type inlining_history_behavior(
 /// Sets `core.store` and `core.applier`. @pre `core.keeper` is set.
 void spawn_apply(caf::actor_system& system, const node_config& config, const opened_data& data,
                  const metrics::meter& meter, const std::optional<state_transfer>& transfer,
-                 const std::shared_ptr<const clock>& time, core_actors& core) {
+                 const std::shared_ptr<const clock>& time,
+                 const std::shared_ptr<const apply::log_erasers>& later, core_actors& core) {
   const apply::apply_identity identity{data.identity.cluster, data.identity.member, data.hard.boot};
   std::function<std::uint64_t()> database_size;
   if (config.quota_bytes >= 0)
@@ -78,6 +84,13 @@ void spawn_apply(caf::actor_system& system, const node_config& config, const ope
   if (transfer && !data.quarantine)
     store.save_bootstrap_id = [&disk = transfer->disk, directory = data.directory](
                                 bootstrap_id id) { write_bootstrap_id(disk, directory, id); };
+  if (transfer) {
+    store.core.refuse_unreadable_writes();
+    store.make_void = [later](storage::void_entry wanted) {
+      caf::anon_send(later->log, std::move(wanted));
+    };
+    store.restart = transfer->restart;
+  }
   apply::apply_core loop{identity,
                          store.core.overview(),
                          {compaction_policy(config.auto_compaction), time->now()},
@@ -201,9 +214,9 @@ snapshot::receiver_actor spawn_receiver(blocking_pool& pool, const node_config& 
                                         const opened_data& data, const state_transfer& transfer,
                                         std::shared_ptr<const clock> time) {
   installation change{transfer.disk, data.directory};
-  // Inside `state/` only during a transfer: older releases refuse a subdirectory there.
+  // On a real disk, a cleanup job may remove the directory while it is empty.
   storage::incoming_state incoming{transfer.disk, data.staging + "/" + storage::incoming_name,
-                                   data.staging != data.directory};
+                                   is_on_real_disk(transfer)};
   auto install = [change, restart = transfer.restart](entry_id at) mutable {
     change.decide(at);
     restart();
@@ -233,7 +246,9 @@ std::function<compare::scrub_step()> scrub_of(const node_config& config, const o
   const auto period = config.check_state_interval;
   return [scrub = std::make_shared<member_scrub>(disk, data.directory, *engine, period,
                                                  meter->maintenance),
-          period, time = std::move(time)] {
+          upkeep = std::make_shared<directory_upkeep>(disk, data.directory), meter, period,
+          time = std::move(time)] {
+    upkeep->step({static_cast<std::uint64_t>(meter->apply.applied_index.value())});
     const bool has_passed = scrub->step(time->unix_seconds());
     return compare::scrub_step{scrub->is_store_damaged(), has_passed && period.count() > 0};
   };
@@ -394,9 +409,11 @@ core_actors spawn_core(caf::actor_system& system, const node_config& config, ope
   const auto& threads = config.threads;
   apply::store_keeper_host keeper{*data.store, *data.engine, time, {}};
   keeper.meter = meter;
+  const auto erasers = std::make_shared<apply::log_erasers>();
+  keeper.erasers = erasers;
   core.keeper =
     spawn_host(system, threads.detach_applier, apply::store_keeper_behavior, std::move(keeper));
-  spawn_apply(system, config, data, meter, transfer, time, core);
+  spawn_apply(system, config, data, meter, transfer, time, erasers, core);
   meter->maintenance.quarantined.set(data.quarantine ? 1 : 0);
   const auto pool = std::make_shared<blocking_pool>(system);
   spawn_readers(*pool, config, data, meter, time, core);
@@ -414,12 +431,15 @@ core_actors spawn_core(caf::actor_system& system, const node_config& config, ope
   }
   core.member = raft::spawn_member(system, std::move(member));
   core.log_keeper = storage::spawn_log_keeper(system, threads.detach_storage);
-  core.storage = storage::spawn_storage(system, {.log = data.log,
-                                                 .member = core.member,
-                                                 .detached = threads.detach_storage,
-                                                 .meter = meter,
-                                                 .kept = log_retention_of(config),
-                                                 .keeper = core.log_keeper});
+  core.storage =
+    storage::spawn_storage(system, {.log = data.log,
+                                    .member = core.member,
+                                    .detached = threads.detach_storage,
+                                    .meter = meter,
+                                    .kept = log_retention_of(config),
+                                    .keeper = core.log_keeper,
+                                    .save_state = [&store = *data.store] { store.flush(); }});
+  *erasers = {core.storage, core.applier};
 
   if (transfer) {
     core.snapshots = spawn_sender(*pool, config, data, core.member, *transfer, meter, time);
@@ -559,6 +579,9 @@ core_actors spawn_core(caf::actor_system& system, const node_config& config, ope
      slow_tick}};
   if (core.comparer)
     core.ticks.back().sinks.push_back(core.comparer);
+  // A simulated disk has no other programs.
+  if (transfer && is_on_real_disk(*transfer))
+    core.ticks.back().sinks.emplace_back(core.storage);
   core.introduce({probe_edge, core.pages});
   if (core.gateway)
     core.introduce({gateway_edge, core.gateway});

@@ -19,6 +19,7 @@
 #include "storage/checkpoint/state_files.hpp"
 #include "storage/fs/guarded_file_system.hpp"
 #include "storage/fs/posix_file_system.hpp"
+#include "storage/fs/standard_streams.hpp"
 #include "storage/storage_error.hpp"
 
 #include <algorithm>
@@ -127,6 +128,7 @@ void node_internals::launch(node_config config, node_attachments attachments,
   check_config(config);
   default_peer_listeners_to_tls(config);
   resolve_threads(config.threads);
+  reserve_standard_streams();
   raise_descriptor_limit();
   result = std::unique_ptr<node>{new node{std::make_unique<node::parts>()}};
   const auto& parts = result->parts_;

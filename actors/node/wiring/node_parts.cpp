@@ -216,7 +216,7 @@ void node::parts::start() {
     mark_in_use(*files, data.directory);
   }
   pins->pin(data.directory);
-  pins->pin(data_directory::existing(*files, data.directory).log_path() + "/LOCK");
+  pins->pin(data_directory::existing(*files, data.directory).log_path());
   if (is_launch && !config.force_new_cluster)
     allow_force(*files, data);
   // Before this member can vote, or a leader can fill the gap in an old copy's log.

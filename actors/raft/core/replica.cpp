@@ -202,6 +202,7 @@ void replica::on_applied(const applied& done, log_index kept_behind) {
   store_ = done;
   if (done.flushed.index > flushed_.index)
     flushed_ = done.flushed;
+  log_.trim(done.voided, 0);
   log_.trim(applied_, config_.log_tail_bytes);
   // A few stay, so that a new leader serves the other followers without the disk.
   log_.trim(std::min(applied_, kept_behind), config_.log_tail_bytes / 16);

@@ -26,6 +26,10 @@ public:
     return inner_->size();
   }
 
+  bool is_removed() const override {
+    return inner_->is_removed();
+  }
+
 private:
   std::unique_ptr<storage::file> inner_;
   meter meter_;

@@ -82,7 +82,7 @@ kv_hash_status hash_of_path(const std::filesystem::path& path, std::int64_t want
 
 /// Returns false if the directory is in use.
 bool try_defragment(const std::string& data_dir) try {
-  stopped_store{data_dir}.store().defragment();
+  stopped_store{data_dir}.defragment();
   return true;
 } catch (const storage::storage_error& error) {
   if (error.code() != errc::data_locked)

@@ -22,14 +22,20 @@ const std::vector<flag> salvage_flags{
    "How much to raise the revision, so that clients' caches notice the restore"},
 };
 
+std::string unapplied_path(const std::string& output) {
+  return output + ".unapplied.jsonl";
+}
+
 void print_salvage(context& it, const salvage_run& run, const std::string& output,
                    std::int64_t bump) {
   const bool is_complete = run.shortfalls().empty();
   if (it.json_lines()) {
     for (const auto& shortfall : run.shortfalls())
       it.out << R"({"lacks":)" << readable_json(shortfall) << "}\n";
-    it.out << fmt::format(R"({{"revision":{},"complete":{}}})", run.revision(), is_complete)
-           << '\n';
+    it.out << fmt::format(R"({{"revision":{},"complete":{})", run.revision(), is_complete)
+           << (run.unapplied().empty() ? ""
+                                       : R"(,"unapplied":)" + readable_json(unapplied_path(output)))
+           << "}\n";
     return;
   }
   it.out << fmt::format("Snapshot saved at {}, with revision {} raised to {}.\n", safe_line(output),
@@ -37,6 +43,10 @@ void print_salvage(context& it, const salvage_run& run, const std::string& outpu
          << (is_complete ? "It is complete.\n" : "It is INCOMPLETE:\n");
   for (const auto& shortfall : run.shortfalls())
     it.out << "  " << safe_line(shortfall) << ".\n";
+  if (!run.unapplied().empty())
+    it.out << fmt::format(
+      "The puts without conditions among them are in {}, for `troupectl import`. Keys: {}.\n",
+      safe_line(unapplied_path(output)), run.unapplied().size());
 }
 
 int salvage(context& it) try {
@@ -48,14 +58,21 @@ int salvage(context& it) try {
     throw command_failed(exit_bad_arguments, "--bump-revision must be positive");
   it.json_lines(); // refuses other formats before the work
   refuse_member_files(output);
-  if (std::filesystem::exists(output))
-    throw command_failed(exit_error, output + " already exists; choose another name");
+  for (const auto& path : {output, unapplied_path(output)})
+    if (std::filesystem::exists(path))
+      throw command_failed(exit_error, path + " already exists; choose another name");
   log::configure({.least = log::level::error}); // The replay would log each change of users.
   restore_progress shown{it};
   const interrupt on_signal{[&] { shown.cancel(); }};
   auto file = temporary_file::locked(output + ".part");
   const salvage_run run{it.arguments, [&] { shown.check_canceled(); }};
   run.save(file, bump);
+  if (!run.unapplied().empty()) {
+    auto lines = temporary_file::locked(unapplied_path(output) + ".part");
+    for (const auto& [key, line] : run.unapplied())
+      lines.write(line + '\n');
+    lines.commit(unapplied_path(output));
+  }
   file.commit(output);
   print_salvage(it, run, output, bump);
   return run.shortfalls().empty() ? exit_success : exit_error;

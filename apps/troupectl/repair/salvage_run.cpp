@@ -2,16 +2,19 @@
 
 #include "actors/node/data/bootstrap_id_file.hpp"
 #include "actors/node/data/data_directory.hpp"
+#include "actors/node/data/directory_upkeep.hpp"
 #include "actors/node/data/known_members.hpp"
 #include "actors/node/data/log_recovery.hpp"
 #include "actors/node/data/quarantine.hpp"
 #include "actors/storage/command_labels.hpp"
+#include "actors/storage/kv_command.hpp"
 #include "actors/storage/store_core.hpp"
 #include "apps/troupectl/system/scratch_directory.hpp"
+#include "apps/troupectl/text/json_line.hpp"
 #include "storage/backup/backup_writer.hpp"
 #include "storage/backup/restore_state.hpp"
 #include "storage/engine/memory_engine.hpp"
-#include "storage/raft_log/raft_log_segment.hpp"
+#include "storage/repair/file_check.hpp"
 #include "storage/repair/rocksdb_files.hpp"
 #include "storage/requests/command_envelope.hpp"
 #include "storage/requests/membership.hpp"
@@ -120,8 +123,7 @@ salvage_run::salvage_run(const std::vector<std::string>& directories, std::funct
     auto& member = members_.emplace_back(directory, wal_dir);
     if (!member.state.empty())
       add_store(member);
-    has_first_segment |=
-      !member.log.empty() && fs::exists(fs::path{member.log} / storage::segment_file_name({1}));
+    has_first_segment |= !member.log.empty() && fs::exists(storage::segment_path(member.log, {1}));
     poll_();
   }
   log_index applied{has_first_segment ? 0 : UINT64_MAX};
@@ -295,17 +297,45 @@ void salvage_run::replay() {
        (next = log_.entries.find(store_->applied().index + 1)) != log_.entries.end(); poll_())
     core.execute({.entries = {{.what = next->second}}});
   const auto applied = store_->applied().index;
-  if (applied < log_.last.index)
+  auto end = log_.last.index;
+  for (auto& member : members_)
+    end = std::max(end, read_log_end(member.files, member.root));
+  if (applied < end)
     shortfalls_.push_back(
       fmt::format("Entry {} of the Raft log is unreadable, and the log ends with entry {}",
-                  applied.value + 1, log_.last.index.value));
+                  applied.value + 1, end.value));
   for (auto left = log_.entries.upper_bound(applied); left != log_.entries.end(); ++left)
     if (auto what = decode_command(left->second.payload);
         what && left->second.kind == entry_kind::command) {
+      if (const auto parsed = apply::parse_kv_command(*what))
+        std::visit([&](const auto& command) { keep_unapplied(command.first); }, *parsed);
       apply::unwrap(*what);
       shortfalls_.push_back(
         fmt::format("Entry {} is not applied: {}", left->first.value, apply::summary_of(*what)));
     }
+}
+
+void salvage_run::keep_unapplied(const etcdserverpb::PutRequest& put) {
+  if (!put.ignore_value())
+    unapplied_[put.key()] = json_line({put.key(), put.value(), put.lease()}, false);
+}
+
+void salvage_run::keep_unapplied(const etcdserverpb::DeleteRangeRequest& deletion) {
+  const auto range = mvcc::key_range::of(deletion.key(), deletion.range_end());
+  for (auto at = unapplied_.lower_bound(range.begin);
+       at != unapplied_.end() && range.contains(at->first);)
+    at = unapplied_.erase(at);
+}
+
+// The outcome of a comparison is unknown.
+void salvage_run::keep_unapplied(const etcdserverpb::TxnRequest& txn) {
+  if (!txn.compare().empty())
+    return;
+  for (const auto& op : txn.success())
+    if (op.has_request_put())
+      keep_unapplied(op.request_put());
+    else if (op.has_request_delete_range())
+      keep_unapplied(op.request_delete_range());
 }
 
 void salvage_run::save(temporary_file& file, std::int64_t bump) const {

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "apps/troupectl/repair/member_files.hpp"
+#include "messages/proto/rpc.pb.h"
 #include "storage/fs/temporary_directory.hpp"
 #include "storage/fs/temporary_file.hpp"
 #include "storage/mvcc/store.hpp"
@@ -10,6 +11,7 @@
 #include <cstdint>
 #include <functional>
 #include <list>
+#include <map>
 #include <memory>
 #include <set>
 #include <string>
@@ -37,6 +39,11 @@ public:
     return shortfalls_;
   }
 
+  /// The unconditional puts after a hole in the log, by key, as lines for `import`.
+  const std::map<std::string, std::string>& unapplied() const {
+    return unapplied_;
+  }
+
 private:
   struct source {
     std::unique_ptr<storage::engine> engine;
@@ -53,6 +60,9 @@ private:
   std::vector<mvcc::merge_gap> merge(const source& base);
   void merge_best();
   void replay();
+  void keep_unapplied(const etcdserverpb::PutRequest& put);
+  void keep_unapplied(const etcdserverpb::DeleteRangeRequest& deletion);
+  void keep_unapplied(const etcdserverpb::TxnRequest& txn);
 
   const std::function<void()> poll_;
   const temporary_directory scratch_;
@@ -64,6 +74,7 @@ private:
   std::unique_ptr<storage::engine> engine_;
   std::unique_ptr<mvcc::store> store_;
   std::vector<std::string> shortfalls_;
+  std::map<std::string, std::string> unapplied_;
 };
 
 } // namespace troupe::ctl

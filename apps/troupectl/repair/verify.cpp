@@ -1,4 +1,5 @@
 #include "actors/node/data/data_directory.hpp"
+#include "actors/node/data/directory_upkeep.hpp"
 #include "actors/node/data/member_directory.hpp"
 #include "apps/troupectl/repair/commands.hpp"
 #include "apps/troupectl/repair/member_files.hpp"
@@ -86,6 +87,10 @@ private:
     const auto log = storage::read_salvageable(member_.log, log_index{UINT64_MAX});
     if (log.may_lack_end)
       problems.push_back("the end of the Raft log in " + member_.log + " is unreadable");
+    if (const auto end = read_log_end(member_.files, member_.root); log.last.index < end)
+      problems.push_back(
+        fmt::format("the Raft log in {} ends at entry {}, but had reached entry {}", member_.log,
+                    log.last.index.value, end.value));
     if (!applied)
       return;
     if (log.last.index < applied->index)

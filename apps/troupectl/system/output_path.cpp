@@ -4,6 +4,7 @@
 #include "actors/node/data/member_directory.hpp"
 #include "apps/troupectl/command_line/exit.hpp"
 #include "apps/troupectl/text/safe_text.hpp"
+#include "storage/checkpoint/state_files.hpp"
 #include "storage/raft_log/raft_log_segment.hpp"
 
 #include <ostream>
@@ -14,11 +15,10 @@ namespace {
 
 bool is_store_or_log(const std::filesystem::path& directory) {
   std::error_code error;
-  if (!exists(directory / "LOCK", error))
-    return false;
   for (std::filesystem::directory_iterator at{directory, error}; at != end(at); at.increment(error))
     if (const auto name = at->path().filename().string();
-        name == "CURRENT" || storage::parse_segment_file_name(name))
+        (name.starts_with("MANIFEST-") && storage::is_store_file(name))
+        || storage::parse_segment_file_name(name))
       return true;
   return false;
 }

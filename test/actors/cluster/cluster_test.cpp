@@ -74,7 +74,7 @@ TEST(in_process_cluster, every_log_lists_the_configured_names_only) {
   std::vector<std::filesystem::path> logs;
   const auto members = cluster::launch({.configure = [&](std::size_t index, node_config& config) {
     config.name = "renamed-" + std::to_string(index);
-    logs.push_back(config.data_dir / "log" / "0000000000000001.log");
+    logs.push_back(config.data_dir / "log" / "0000000000000001.seg");
   }});
   ASSERT_EQ(logs.size(), 3U);
   for (const auto& path : logs) {

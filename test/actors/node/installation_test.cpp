@@ -145,7 +145,7 @@ TEST(installation, a_damaged_log_is_none_where_the_new_state_holds_what_is_lost)
                                               .origin = {},
                                               .payload = blob{std::string(600 << 10, 'x')}}});
   }
-  member.disk.corrupt(root + "/log/0000000000000002.log", 5000, 1);
+  member.disk.corrupt(root + "/log/0000000000000002.seg", 5000, 1);
   EXPECT_FALSE(succeeds([&] { member.log(); }));
   member.changes().decide(at);
   member.complete();

@@ -69,7 +69,8 @@ struct old_files_test : testing::Test {
     std::filesystem::create_directory_symlink(volume, root / "state");
     for (const auto& name : names)
       write(name);
-    write("peer.key");
+    for (const auto& name : foreign)
+      write(name);
     known_members noted;
     noted.now.members[{2}].peer_urls = {"url"};
     note_members(disk, root, noted);
@@ -83,8 +84,9 @@ struct old_files_test : testing::Test {
     return {disk, root, {}};
   }
 
-  const std::vector<std::filesystem::path> names{"log/0000000000000001.log", "state/CURRENT",
-                                                 "state/incoming/1.sst", "log/copy.bak"};
+  const std::vector<std::filesystem::path> names{"log/0000000000000001.seg", "state/CURRENT",
+                                                 "state/incoming/1.sst"};
+  const std::vector<std::filesystem::path> foreign{"peer.key", "log/copy.bak", "state/CURRENT.bak"};
   const temporary_directory own_root{testing::TempDir(), "troupe-"};
   const temporary_directory own_volume{
     ::access("/dev/shm", W_OK) == 0 ? "/dev/shm/" : testing::TempDir(), "troupe-"};
@@ -121,7 +123,9 @@ TEST_F(old_files_test, a_crash_at_any_step_loses_no_file_and_leaves_no_partial_m
     for (const auto& name : names)
       EXPECT_EQ(storage::read_checked_file(disk, (kept / name).parent_path(), name.filename()),
                 name.string());
-    EXPECT_TRUE(is_symlink(root / "state") && exists(root / "peer.key"));
+    EXPECT_TRUE(is_symlink(root / "state"));
+    for (const auto& name : foreign)
+      EXPECT_TRUE(exists(root / name)) << name;
   }
 }
 

@@ -157,7 +157,7 @@ TEST_F(quarantined_member, needs_no_part_of_its_log_that_its_state_holds) {
                                                     .kind = entry_kind::command,
                                                     .payload = blob{std::string(600 << 10, 'x')}}});
   }
-  disk.corrupt(root + "/log/0000000000000002.log", 5000, 1);
+  disk.corrupt(root + "/log/0000000000000002.seg", 5000, 1);
   EXPECT_THROW(open(), storage::storage_error) << "its state holds entry 1 alone";
   {
     storage::memory_engine engine{store_disk, root + "/state"};
@@ -172,7 +172,7 @@ TEST_F(quarantined_member, needs_no_part_of_its_log_that_its_state_holds) {
     EXPECT_EQ(data.log->last(), (entry_id{{1}, {8}}));
   }
   // Others may need what a member holds whose state is wrong.
-  disk.corrupt(root + "/log/0000000000000003.log", 5000, 1);
+  disk.corrupt(root + "/log/0000000000000003.seg", 5000, 1);
   config.check_state = true;
   spoil();
   EXPECT_THROW(open(), storage::storage_error);

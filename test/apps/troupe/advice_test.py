@@ -151,7 +151,7 @@ class Members(Case):
     def test_a_member_with_a_damaged_log_is_replaced(self):
         leader, member, _ = self.cluster(3)
         member.kill()
-        segment = min((member.data_dir / "log").glob("*.log"))
+        segment = min((member.data_dir / "log").glob("*.seg"))
         segment.write_bytes(bytes(512) + segment.read_bytes()[512:])
         command = self.advice(member, "`troupectl (member replace)")[1]
         eventually(leader, *command.split(), member.name)

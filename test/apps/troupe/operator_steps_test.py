@@ -110,7 +110,7 @@ class Force(Steps):
             for _ in range(100):
                 caller.call("KV/Put", key=b"large", value=os.urandom(1 << 20))
         ctl(TROUPECTL, others, "defrag")
-        until(lambda: not any((each.data_dir / "log/0000000000000001.log").exists() for each in others),
+        until(lambda: not any((each.data_dir / "log/0000000000000001.seg").exists() for each in others),
               "the release of the log")
         forced.signal(signal.SIGCONT)
         await_log(forced, "restarting the member")

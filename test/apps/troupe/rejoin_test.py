@@ -26,7 +26,7 @@ def wipe(member):
 def corrupt_log(member):
     """Destroys a segment's header, which no peer can replace. Returns the segment's name and its new content."""
     member.kill()
-    segment = min((member.data_dir / "log").glob("*.log"))
+    segment = min((member.data_dir / "log").glob("*.seg"))
     segment.write_bytes(bytes(512) + segment.read_bytes()[512:])
     return segment.name, segment.read_bytes()
 
@@ -278,7 +278,7 @@ class Long(Case):
             member.start()
             self.assert_replaced(member)
             self.assertTrue(list((member.data_dir / kept).iterdir()))
-            self.assertTrue(list(member.directory.glob("wal/*.log")))
+            self.assertTrue(list(member.directory.glob("wal/*.seg")))
 
     def start_old_copy_alone(self):
         member, *others = members = self.cluster(FLAG)

@@ -57,7 +57,7 @@ class Manager(Case):
         (self.directory / "etcd/member/snap").mkdir(parents=True)
         (self.directory / "bad.yml").write_text("quota-backend-bytes: much\n")
         (self.directory / "wal").mkdir()
-        (self.directory / "wal/0000000000000001.log").touch()
+        (self.directory / "wal/0000000000000001.seg").touch()
         taken = self.enterContext(socket.create_server(("127.0.0.1", 0))).getsockname()[1]
         for arguments, status, text in [
                 (["--election-timeout=1"], PERMANENT, "failed to verify flags"),
@@ -213,7 +213,7 @@ class Owner(Case):
     def test_wrong_owner_is_reported_with_a_command_that_repairs_it(self):
         self.restore()
         advice = f"chown -RH {SERVICE_ID}:{SERVICE_ID} {self.data}"
-        for pattern in (".", "*", "member", "state/CURRENT", "log/*.log"):
+        for pattern in (".", "*", "member", "state/CURRENT", "log/*.seg"):
             with self.subTest(pattern):
                 for path in [self.data] if pattern == "." else self.data.glob(pattern):
                     os.chown(path, 0, 0)

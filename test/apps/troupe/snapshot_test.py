@@ -37,7 +37,7 @@ class CatchingUp(unittest.TestCase):
         for member in self.members:
             if member.running:
                 self.callers[member].call("Maintenance/Defragment")
-                first = member.data_dir / "log" / "0000000000000001.log"
+                first = member.data_dir / "log" / "0000000000000001.seg"
                 wait_until(lambda: not first.exists(), "the release of the log")
 
     def keep_writing(self):

@@ -27,7 +27,7 @@ def volume(path):
 
 
 def segments(directory):
-    return sorted(directory.glob("*.log"))
+    return sorted(directory.glob("*.seg"))
 
 
 def crc32c(data):

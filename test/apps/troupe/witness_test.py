@@ -283,7 +283,7 @@ class Client(Case):
             for number in range(100):
                 caller.call("KV/Put", key=b"large/%d" % number, value=bytes(1 << 20))
             caller.call("Maintenance/Defragment")
-        until(lambda: not (leader.data_dir / "log/0000000000000001.log").exists(), "the release of the log")
+        until(lambda: not (leader.data_dir / "log/0000000000000001.seg").exists(), "the release of the log")
         follower.start()
         follower.wait_for_snapshot()
         self.assert_survives(follower, leader)

@@ -216,7 +216,7 @@ class Waits(V2Case):
         for member in others:
             with Caller(member) as caller:
                 caller.call("Maintenance/Defragment")
-            first_file = member.data_dir / "log" / "0000000000000001.log"
+            first_file = member.data_dir / "log" / "0000000000000001.seg"
             wait_until(lambda path=first_file: not path.exists(), "the log is truncated")
         behind.signal(signal.SIGCONT)
         with self.assertRaises(http.client.IncompleteRead) as cut:
