@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """etcd's own Go client with three endpoints keeps working while leaders are killed.
 
 Usage:

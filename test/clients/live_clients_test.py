@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The live tests that Debian ships with python3-etcd3gw and python3-tooz, unchanged, against real
 etcd and against our node. A test may fail with us only if it fails with etcd too.
 
@@ -30,6 +30,7 @@ sys.path.insert(0, str(SUPPORT))
 
 from server_process import DIE_WITH_PARENT, ETCD, Server
 
+DEBIAN_PYTHON = "/usr/bin/python3"  # has the suites and their clients
 DEFAULT_PORT = 2379
 SUITE_TIMEOUT_SECONDS = 600
 
@@ -145,7 +146,7 @@ class Side:
             name: value.replace(str(DEFAULT_PORT), port)
             for name, value in SUITES[suite].environment.items()
         }
-        command = [sys.executable, __file__, "--run", suite, "--port", port, *only]
+        command = [DEBIAN_PYTHON, __file__, "--run", suite, "--port", port, *only]
         with open(self._output, "wb") as output, open(f"{self._output}.err", "wb") as errors:
             self._process = subprocess.Popen(
                 [*DIE_WITH_PARENT, *command],

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests of the crash test: a right server passes, each planted bug is found.
 
 Usage: crash_self_test.py --preload build/test/preload/libunsynced.so

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Crashes a server at random moments under load and checks that it kept its promises.
 
 Usage:

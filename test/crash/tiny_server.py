@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """A key-value server of a hundred lines for the crash test's own tests: right by default, wrong
 on demand.
 

@@ -10,7 +10,7 @@ function(add_page_programs page)
   foreach(example IN LISTS ARGN)
     set(source ${CMAKE_CURRENT_BINARY_DIR}/${example}.cpp)
     add_custom_command(OUTPUT ${source}
-      COMMAND ${TROUPE_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/extract_example.py ${page} ${source}
+      COMMAND ${TROUPE_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/extract_example.py ${page} ${source}
       DEPENDS ${page} extract_example.py
       VERBATIM)
     add_executable(${example} ${source})

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The differential judge for auth: the same seeded auth calls, and KV, transaction, lease, watch, lock, election and
 maintenance calls by users with few permissions, to real etcd and to a second server. Every response is compared.
 

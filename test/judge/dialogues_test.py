@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Dialogues that the generators do not find, each with etcd and with our node.
 
 Usage: dialogues_test.py path/to/troupe

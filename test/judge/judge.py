@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The differential judge: the same seeded random KV calls to real etcd and to a second server,
 every answer compared.
 

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The differential judge for watches, leases, maintenance and the JSON gateway: the same seeded calls,
 with KV writes between them, to real etcd and to a second server, every answer compared.
 

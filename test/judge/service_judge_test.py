@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests of the service judge itself: etcd against etcd is equal, every planted difference is found,
 rare paths are reached, a seed replays the same calls.
 """

@@ -22,7 +22,7 @@ PLANTED = [
     ("name.cpp", BAD_NAME, "clang-tidy", NAMING),
     ("name.hpp", BAD_NAME, "clang-tidy", NAMING),
     ("test/unused_test.py", "import os\n", "ruff", "F401"),
-    ("untyped", "#!/usr/bin/python3\ndef untyped(x):\n    return x\n", "mypy", "no-untyped-def"),
+    ("untyped", "#!/usr/bin/env python3\ndef untyped(x):\n    return x\n", "mypy", "no-untyped-def"),
     ("unquoted", "#!/bin/sh\nls $1\n", "shellcheck", "SC2086"),
     ("unused.js", "const unused = 1;\n", "eslint", "no-unused-vars"),
     ("untyped.js", "export const same = (x) => x;\n", "tsc", "TS7006"),

@@ -8,7 +8,7 @@ import sys
 from pathlib import Path
 
 # Other versions have other findings. Debian's packages differ between its releases.
-PYPI_VERSIONS = {"mypy": "1.20.2", "ruff": "0.17.8"}
+PYPI_VERSIONS = {"mypy": "2.5.0", "ruff": "0.17.8"}
 LINT_DIRECTORY = Path(__file__).resolve().parent
 
 
@@ -44,7 +44,7 @@ def from_pypi(program: str) -> str:
         if not installed.exists():
             print(f"installing {program} {version} into {venv}", flush=True)
             if subprocess.run([sys.executable, "-m", "venv", "--clear", venv]).returncode != 0:
-                raise SetupError(f"cannot create {venv}; install the Debian package python3-venv")
+                raise SetupError(f"cannot create the virtual environment {venv}")
             pip = [str(venv / "bin/pip"), "install", "--quiet", "--only-binary=:all:", f"{program}=={version}"]
             if subprocess.run(pip).returncode != 0:
                 raise SetupError(f"pip cannot install {program} {version}; the first run needs a package index")

@@ -1,7 +1,5 @@
-# Whole-system tests are Python scripts that speak the wire protocol. They need Debian's
-# interpreter, for which python3-grpcio and python3-protobuf are installed, whatever else stands
-# in PATH.
-set(TROUPE_PYTHON /usr/bin/python3)
+# Whole-system tests are Python scripts that speak the wire protocol.
+set(TROUPE_PYTHON ${PROJECT_SOURCE_DIR}/test/python)
 # Finds etcd when a test runs, so configuring does not need it and ETCD_BIN needs no reconfiguration.
 set(ETCD_PROGRAM ${CMAKE_CURRENT_LIST_DIR}/etcd)
 
@@ -16,7 +14,7 @@ function(troupe_python_test name)
   if(ARG_DOWNLOADS)
     set(launcher ${TROUPE_ONLINE_LAUNCHER})
   endif()
-  add_test(NAME ${name} COMMAND ${launcher} ${TROUPE_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/${ARG_SCRIPT} ${ARG_ARGUMENTS})
+  add_test(NAME ${name} COMMAND ${launcher} ${TROUPE_PYTHON} ${CMAKE_CURRENT_SOURCE_DIR}/${ARG_SCRIPT} ${ARG_ARGUMENTS})
   set(label process)
   if(name IN_LIST TROUPE_SMOKE_TESTS)
     set(label smoke)

@@ -8,7 +8,7 @@ Usage:
     answer = client.call("KV/Range", request.SerializeToString())
     if answer.ok: response = api.RangeResponse.FromString(answer.payload)
 
-Needs Debian's python3-grpcio, python3-protobuf and protobuf-compiler. Requests and answers travel
+Needs protoc and the packages that test/python installs. Requests and answers travel
 as bytes, so that a test can also send what no client library would.
 """
 

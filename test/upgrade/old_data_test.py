@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Data directories and a backup written by earlier releases serve exactly what they served then.
 
 Usage: old_data_test.py --troupe PROGRAM --troupectl PROGRAM [unittest arguments]

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Builds `troupe` and `troupectl` of a release from git history, once, and prints their directory.
 
 Usage: previous_release.py COMMIT

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Upgrades three members of a previous release one at a time, under load.
 
 Usage:

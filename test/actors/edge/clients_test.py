@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """The client port with clients that others wrote (grpcio, curl, nghttp, h2load) and with bad ones on plain sockets.
 
 usage: clients_test.py PATH_OF_EDGE_ECHO_SERVER [unittest arguments]

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Leases as clients see them, on a real server. Usage: leases_test.py SERVER [unittest arguments]
 
 Also runs against etcd: leases_test.py /usr/bin/etcd

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Maintenance of a whole server: a full quota, hashes over compactions and restarts, defragmentation beside
 writes, downgrades. Usage: maintenance_test.py SERVER [unittest arguments]
 """

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Require-leader calls on real processes, over gRPC and the JSON gateway.
 
 Usage: require_leader_test.py SERVER [unittest arguments]

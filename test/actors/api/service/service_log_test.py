@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Log lines about leases, ReadIndex and /health. Usage: service_log_test.py SERVER [unittest arguments]"""
 
 import concurrent.futures
