@@ -31,7 +31,9 @@ class WithoutApt(unittest.TestCase):
         return " ".join(done.stderr.split())
 
     def test_names_the_tools_that_cmake_cannot_look_up(self):
-        self.assertIn("install cmake ninja first", self.error())
+        self.assertIn("g++ is missing and cmake is missing", self.error())
+        self.provide(CMAKE, "c++")
+        self.assertIn("install ninja first", self.error())
 
     def test_cmake_names_everything_that_is_missing_in_one_error(self):
         self.provide(CMAKE, "ninja", "c++", "cc", "as", "ld")
