@@ -1,6 +1,6 @@
 # cmake -DOUTPUT=embedded_files.cpp -DFILES=a;b -P embed.cmake
 # Writes the definition of embedded_files(): each file as it is and compressed with gzip.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 
 set(type.css "text/css; charset=utf-8")
 set(type.html "text/html; charset=utf-8")

@@ -1,6 +1,6 @@
 # This directory builds on its own against an installed Troupe:
 #   cmake -S apps/examples -B build/examples -DCMAKE_PREFIX_PATH=PREFIX && cmake --build build/examples
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(troupe_examples LANGUAGES CXX)
 
 if(PROJECT_IS_TOP_LEVEL)

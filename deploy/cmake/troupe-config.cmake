@@ -1,14 +1,14 @@
 # find_package(troupe): defines troupe::node, troupe::client, troupe::mesh, troupe::lab, troupe::node_allocator and
 # troupe::watch_remote.
 
-if(CMAKE_VERSION VERSION_LESS 3.25)
+if(CMAKE_VERSION VERSION_LESS 4.4)
   set(troupe_FOUND FALSE)
-  set(troupe_NOT_FOUND_MESSAGE "Troupe needs CMake 3.25 or later.")
+  set(troupe_NOT_FOUND_MESSAGE "Troupe needs CMake 4.4 or later.")
   return()
 endif()
 
 cmake_policy(PUSH)
-cmake_policy(VERSION 3.25)
+cmake_policy(VERSION 4.4)
 include("${CMAKE_CURRENT_LIST_DIR}/Dependencies.cmake")
 include("${CMAKE_CURRENT_LIST_DIR}/troupe-built-with.cmake")
 troupe_find_dependencies(troupe_missing)

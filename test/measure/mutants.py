@@ -74,7 +74,7 @@ def build(pool: ThreadPoolExecutor) -> None:
                 (COPY / unit.name).write_text(text)
                 objects[f"{COPY / unit.name}.o"] = f"lib{found[3]}.a"
                 compilations.append(f"{found[1]} -w -o {COPY / unit.name}.o -c {COPY / unit.name}")
-    compilations.append(f"c++ -std=c++20 -O2 -I{ROOT} -o {COPY}/switch.o -c {ROOT}/test/measure/mutant_switch.cpp")
+    compilations.append(f"c++ -std=c++23 -O2 -I{ROOT} -o {COPY}/switch.o -c {ROOT}/test/measure/mutant_switch.cpp")
     list(pool.map(shell, compilations))
     links = []
     for program in PROGRAMS:

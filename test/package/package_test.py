@@ -168,7 +168,7 @@ class InstalledSources(Installation):
             with self.subTest(name):
                 # The examples compile the umbrella headers, so preprocessing is enough for them.
                 mode = ["-E", "-o", os.devnull] if name in umbrellas else ["-fsyntax-only"]
-                listing = run(COMPILER, "-std=gnu++20", *mode, "-H", "-Wall", "-Wextra", "-Werror",
+                listing = run(COMPILER, "-std=gnu++23", *mode, "-H", "-Wall", "-Wextra", "-Werror",
                               "-Wno-missing-field-initializers", "-I", include, "-I", include / "troupe/detail",
                               "-xc++", "-", input=f"#include <troupe/{name}>\n").replace(str(include), "")
                 self.assertEqual([line for line in listing.splitlines() if INTERNAL_HEADER.search(line)], [])

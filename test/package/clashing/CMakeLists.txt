@@ -1,5 +1,5 @@
 # A project whose names clash with those that Troupe could use. Configuring it runs the checks; nothing is built.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(clashing LANGUAGES CXX)
 enable_testing()
 

@@ -1,6 +1,6 @@
 # A project that uses only the client: from TROUPE_SOURCE if that is set, and otherwise from an installed package.
 # INSTEAD and BESIDE name a library that it has in place of Troupe's dependency, or in addition to it.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(client LANGUAGES CXX)
 
 if(INSTEAD)

@@ -1,5 +1,5 @@
 # A project that uses Troupe: from TROUPE_GIT_URL if that is set, and otherwise from an installed package.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(consumer LANGUAGES CXX)
 
 # Troupe's targets must raise the standard, and its headers must not cause warnings.

@@ -1,5 +1,5 @@
 # Builds mesh_peer against the sources of a release in TROUPE_SOURCE.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(mesh_peer LANGUAGES CXX)
 
 add_subdirectory(${TROUPE_SOURCE} troupe)
