@@ -24,7 +24,7 @@ SOURCE = Path(__file__).resolve().parent
 UNARY = ("put", "get")
 BUILD_COMMANDS = {
     "go": "go build -o driver . && go vet && gofmt -d . | diff /dev/null -",
-    "java": "mvn --quiet compile org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies",
+    "java": "mvn --quiet compile org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies",
     "python": "python3 -m venv venv && venv/bin/pip install --quiet -r requirements.txt",
     "node": "npm install --silent --ignore-scripts",
     "rust": "cargo build --quiet",
