@@ -1,4 +1,4 @@
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(troupe VERSION 0.6.0 LANGUAGES CXX
   DESCRIPTION "A distributed, reliable key-value store: a drop-in replacement for etcd, built as actors")
 
@@ -19,9 +19,15 @@ if(TROUPE_CLIENT_ONLY AND (TROUPE_PROGRAMS OR TROUPE_INSTALL))
   message(FATAL_ERROR "TROUPE_CLIENT_ONLY cannot be used with TROUPE_PROGRAMS, TROUPE_INSTALL or TROUPE_TESTS")
 endif()
 
-set(CMAKE_CXX_STANDARD 20)
+if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 16)
+  message(FATAL_ERROR "Troupe needs GCC 16 or later, but ${CMAKE_CXX_COMPILER} is ${CMAKE_CXX_COMPILER_VERSION}")
+endif()
+
+set(CMAKE_C_STANDARD 23)
+set(CMAKE_CXX_STANDARD 23)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
+set(CMAKE_CXX_SCAN_FOR_MODULES OFF) # no source uses modules, and scanning takes time
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
 set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME programs)
 if(PROJECT_IS_TOP_LEVEL)

@@ -44,7 +44,7 @@ endif()
 # Everything that shares a precompiled header is compiled alike.
 add_compile_options(-fpch-preprocess -pthread)
 
-# g++ 12 also counts designated initializers as missing the members that they leave at their defaults.
+# g++ also counts designated initializers as missing the members that they leave at their defaults.
 set(TROUPE_WARNINGS -Wall -Wextra $<$<BOOL:${TROUPE_WERROR}>:-Werror> -Wno-missing-field-initializers)
 if(CMAKE_CXX_COMPILER_ID MATCHES Clang)
   # The presets turn off warnings that only GCC has.
@@ -189,8 +189,7 @@ function(troupe_test name)
   cmake_parse_arguments(ARG "ISOLATED;SWEEPS;WAITS;SERIAL" "LONG_CASES;RELEASE_CASES;LABELS;TIMEOUT;COST" "" ${ARGN})
   troupe_test_program(${name} ${ARG_UNPARSED_ARGUMENTS})
   target_link_libraries(${name} PRIVATE GTest::gmock GTest::gtest_main)
-  # Before CMake 3.29, only this property puts a command before the tests that are discovered.
-  set_property(TARGET ${name} PROPERTY CROSSCOMPILING_EMULATOR ${TROUPE_TEST_LAUNCHER} ${CMAKE_CROSSCOMPILING_EMULATOR})
+  set_property(TARGET ${name} PROPERTY TEST_LAUNCHER ${TROUPE_TEST_LAUNCHER})
   troupe_test_properties(properties unit ${ARGN})
   if(unit IN_LIST properties)
     add_dependencies(unit_tests ${name})

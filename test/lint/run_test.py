@@ -49,7 +49,7 @@ class LintRunner(unittest.TestCase):
         self.write("test/lint/exempt.txt", "# comment\n" + "".join(f"{name}\n" for name in names))
 
     def configure(self, flags=""):
-        command = f"c++ {self.unique} {flags} -I{self.root} -std=c++20 -include cmake_pch.hxx -c unity_0.cxx"
+        command = f"c++ {self.unique} {flags} -I{self.root} -std=c++23 -include cmake_pch.hxx -c unity_0.cxx"
         self.write("build/release/compile_commands.json", json.dumps([{"file": "unity_0.cxx", "command": command}]))
 
     def lint(self, status, *arguments, **environment):
