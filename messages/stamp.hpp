@@ -30,6 +30,12 @@ struct stamp {
   friend bool operator==(const stamp&, const stamp&) = default;
 };
 
+struct revision_time {
+  std::int64_t revision = 0;
+  /// Milliseconds since 1970.
+  std::int64_t time_ms = 0;
+};
+
 /// @param remote as in `call_metadata`. Its port is dropped.
 std::string encode_stamp(std::int64_t time_ms, stamp::cause why, std::string_view name = {},
                          std::string_view remote = {});

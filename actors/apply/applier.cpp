@@ -307,6 +307,7 @@ applier_actor::behavior_type applier_behavior(applier_actor::stateful_pointer<ap
     },
     [=](const follow_v2& follow) { self->state.host->v2_listener = follow.listener; },
     [=](peer_features& announced) {
+      self->state.host->core.on(announced);
       self->state.host->features.on(std::move(announced));
       self->state.host->carry_out({});
     },

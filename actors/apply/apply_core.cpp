@@ -129,6 +129,8 @@ store_batch apply_core::take_batch() {
   unflushed_bytes_ += bytes;
   unmeasured_bytes_ += bytes;
   batch.measure_size = unmeasured_bytes_ >= quota_check_bytes || (polls && size_may_have_changed());
+  batch.sample_times = compaction_.needs_history() && has_replayed_log();
+  in_flight_->samples_times = batch.sample_times;
   return batch;
 }
 
@@ -172,6 +174,8 @@ void apply_core::on(store_result result, apply_output& out) {
       fail(each.call, errc::not_serving, out);
   meter_->apply.proposals_pending.set(static_cast<std::int64_t>(pending_.size()));
 
+  if (sent.samples_times)
+    compaction_.add_history(result.times, now_);
   if (result.disarmed_at_bytes)
     guard_.disarmed(*result.disarmed_at_bytes);
   if (result.size_bytes)
@@ -249,15 +253,27 @@ bool apply_core::size_may_have_changed() const {
 }
 
 void apply_core::check_quota(std::uint64_t size_bytes, apply_output& out) {
-  if (!measured_from_ || applied_entry().index < *measured_from_)
+  if (!has_replayed_log())
     return;
   unmeasured_bytes_ = 0;
   has_space_reserve_ = guard_.has_reserve(size_bytes);
-  if (const auto full = guard_.look(size_bytes, store_.space_alarm, now_)) {
+  const auto propose = [&](member_id member, bool full) {
     record::QuotaAlarm quota;
-    quota.set_member_id(identity_.member.value);
-    quota.set_full(*full);
+    quota.set_member_id(member.value);
+    quota.set_full(full);
     out.to_propose.push_back(proposal_of(command_kind::quota_alarm, quota));
+  };
+  if (const auto full = guard_.look(size_bytes, store_.space_alarm, now_))
+    propose(identity_.member, *full);
+  if (raft_.role != raft_role::leader || now_ < next_alarm_cleanup_)
+    return;
+  // A member that is down raises its alarm again when it returns, if its store is still full.
+  for (const auto owner : store_.full_members) {
+    const bool is_down = owner != identity_.member && !connected_.by_member.contains(owner);
+    if (is_down && (!members_.now.contains(owner) || guard_.has_room(size_bytes))) {
+      propose(owner, false);
+      next_alarm_cleanup_ = now_ + std::chrono::seconds{1};
+    }
   }
 }
 
@@ -273,7 +289,8 @@ void apply_core::on_tick(time_point now, apply_output& out) {
   // An idle, fully flushed store is left asleep.
   const bool may_have_flushed =
     store_.progress.flushed != applied_entry() && now >= next_flush_poll_;
-  poll_due_ = may_have_flushed || size_may_have_changed();
+  poll_due_ = may_have_flushed || size_may_have_changed()
+              || (compaction_.needs_history() && has_replayed_log());
   if (poll_due_)
     next_flush_poll_ = now + flush_poll_interval;
   if (auto revision = compaction_.on_tick(now, store_.revision, raft_.role == raft_role::leader)) {

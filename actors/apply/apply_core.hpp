@@ -7,6 +7,7 @@
 #include "actors/apply/space_guard.hpp"
 #include "actors/runtime/counters/meter.hpp"
 #include "actors/storage/store_batch.hpp"
+#include "messages/features.hpp"
 #include "messages/service.hpp"
 #include "storage/requests/catch_up.hpp"
 
@@ -99,6 +100,10 @@ public:
 
   bool is_quarantined() const {
     return skipped_.has_value();
+  }
+
+  void on(peer_features connected) {
+    connected_ = std::move(connected);
   }
 
   /// Registers waiting clients. Only their entries get a response.
@@ -196,6 +201,7 @@ private:
     /// The length of the queue that it was cut from.
     std::size_t queued = 0;
     time_point sent_at;
+    bool samples_times = false;
   };
 
   void answer(std::vector<entry_response>& responses, apply_output& out);
@@ -203,6 +209,11 @@ private:
   void note_committed(const entry& next, lost_writes& lost);
   void check_uncommitted(apply_output& out);
   bool size_may_have_changed() const;
+
+  bool has_replayed_log() const {
+    return measured_from_ && applied_entry().index >= *measured_from_;
+  }
+
   void check_quota(std::uint64_t size_bytes, apply_output& out);
   void check_prefix_quotas(apply_output& out);
 
@@ -242,6 +253,9 @@ private:
   auto_compaction compaction_;
   space_guard guard_;
   bool has_space_reserve_ = false;
+  peer_features connected_;
+  /// When the leader may next clear the alarms of absent members.
+  time_point next_alarm_cleanup_ = time_point::min();
   quota_guard quotas_;
   /// The end of the log when a leader was first known. Until it is applied the database is smaller
   /// than before the restart, so its size must not disarm the alarm.

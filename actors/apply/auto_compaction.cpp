@@ -17,9 +17,23 @@ nanoseconds compact_interval(const auto_compaction_policy& policy) {
 } // namespace
 
 auto_compaction::auto_compaction(auto_compaction_policy policy, time_point now)
-    : policy_(policy), next_sample_(now) {
+    : policy_(policy), needs_history_(policy.kind == auto_compaction_policy::mode::periodic),
+      next_sample_(now) {
   using mode = auto_compaction_policy::mode;
   next_ = now + (policy.kind == mode::revision ? revision_interval : policy.retention_period);
+}
+
+void auto_compaction::add_history(std::span<const revision_time> times, time_point now) {
+  needs_history_ = false;
+  if (times.empty())
+    return;
+  samples_.clear();
+  const auto period = std::chrono::ceil<std::chrono::milliseconds>(policy_.retention_period);
+  for (const auto& [revision, time_ms] : times)
+    samples_.push_back(
+      {now - std::min(std::chrono::milliseconds{times.back().time_ms - time_ms}, period),
+       revision});
+  next_ = samples_.front().taken + policy_.retention_period;
 }
 
 std::optional<std::int64_t> auto_compaction::on_tick(time_point now, std::int64_t revision,

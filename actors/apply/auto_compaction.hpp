@@ -1,11 +1,13 @@
 #pragma once
 
 #include "messages/clock.hpp"
+#include "messages/stamp.hpp"
 
 #include <chrono>
 #include <cstdint>
 #include <deque>
 #include <optional>
+#include <span>
 
 namespace troupe::apply {
 
@@ -38,6 +40,15 @@ public:
   /// @returns the revision to compact to, now, if this member leads.
   std::optional<std::int64_t> on_tick(time_point now, std::int64_t revision, bool leads);
 
+  /// Whether `add_history` is still to be called.
+  bool needs_history() const {
+    return needs_history_;
+  }
+
+  /// Adds samples from before the start, oldest first. Their age counts from the newest one, so
+  /// neither the downtime nor a wrong clock at the start shortens the history.
+  void add_history(std::span<const revision_time> times, time_point now);
+
 private:
   struct sample {
     time_point taken;
@@ -48,6 +59,7 @@ private:
   std::optional<std::int64_t> by_revision(time_point now, std::int64_t revision);
 
   auto_compaction_policy policy_;
+  bool needs_history_;
   time_point next_;
   /// Oldest first; never more than a period and one sample back.
   std::deque<sample> samples_;

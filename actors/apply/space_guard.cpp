@@ -18,7 +18,7 @@ space_guard::space_guard(std::int64_t quota_bytes)
 
 std::optional<bool> space_guard::look(std::uint64_t size, alarm_table::space_alarm alarm,
                                       time_point now) {
-  const bool roomy = unlimited_ || size < quota_ - quota_ / 10;
+  const bool roomy = has_room(size);
   if (roomy)
     mark_ = quota_;
   std::optional<bool> full;

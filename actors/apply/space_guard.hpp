@@ -29,6 +29,11 @@ public:
   /// is not said again for two seconds, in which it should have been applied.
   std::optional<bool> look(std::uint64_t size, alarm_table::space_alarm alarm, time_point now);
 
+  /// Whether the store is small enough to clear the alarm.
+  bool has_room(std::uint64_t size) const {
+    return unlimited_ || size < quota_ - (quota_ / 10);
+  }
+
   /// Whether the store is less than a quarter above its quota.
   bool has_reserve(std::uint64_t size) const {
     return !unlimited_ && size < quota_ + (quota_ / 4);

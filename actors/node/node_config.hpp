@@ -174,6 +174,8 @@ struct node_config {
   /// that, by chance). 5 * heartbeat_interval_ms <= election_timeout_ms <= 50000.
   std::uint32_t heartbeat_interval_ms = 100;
   std::uint32_t election_timeout_ms = 1000;
+  /// Shortens the first election timeout after a start. Needs `pre_vote`.
+  bool initial_election_tick_advance = true;
 
   /// Who would campaign first asks whether it could win: one that merely lost touch disturbs
   /// nobody.

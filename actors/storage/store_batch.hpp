@@ -6,6 +6,7 @@
 #include "messages/membership.hpp"
 #include "messages/raft.hpp"
 #include "messages/rpc.hpp"
+#include "messages/stamp.hpp"
 #include "messages/state_mark.hpp"
 #include "storage/mvcc/event.hpp"
 #include "storage/quota/verdict.hpp"
@@ -60,6 +61,8 @@ struct store_batch {
   bool measure_size = false;
   /// Asks for `store_result::pinned`.
   bool pin = false;
+  /// Asks for `store_result::times`.
+  bool sample_times = false;
 };
 
 /// The state of the store between two batches.
@@ -70,6 +73,8 @@ struct store_status {
   std::int64_t floor = -1;
   /// The NOSPACE alarm of this member.
   alarm_table::space_alarm space_alarm = alarm_table::space_alarm::none;
+  /// The members whose quota has raised NOSPACE.
+  std::vector<member_id> full_members;
   /// The earliest expiration of a v2 key, in nanoseconds since 1970; 0 if none has a TTL.
   std::int64_t next_v2_expiration = 0;
   /// The last v2 expiry entry reached its limit with keys still due.
@@ -117,6 +122,8 @@ struct store_result {
   std::vector<std::pair<std::string, quota::verdict>> verdicts;
   /// The state after the batch, if it asked for that.
   std::shared_ptr<const mvcc::pinned> pinned;
+  /// Samples of the history, if the batch asked for them.
+  std::vector<revision_time> times;
   /// Set if the batch had v2 entries.
   std::shared_ptr<const v2::applied_changes> v2_changes;
   /// The batch raised the compaction revision.

@@ -12,6 +12,7 @@
 #include "storage/auth/request_access.hpp"
 #include "storage/engine/read_error.hpp"
 #include "storage/mvcc/change_journal.hpp"
+#include "storage/requests/change_log.hpp"
 #include "storage/requests/command_envelope.hpp"
 #include "storage/requests/command_parser.hpp"
 #include "storage/requests/downgrade.hpp"
@@ -123,6 +124,7 @@ store_status store_core::status() const {
           .revision = store_.revision(),
           .floor = store_.compacted(),
           .space_alarm = alarms_.space_alarm_of(identity_.member),
+          .full_members = alarms_.full_members(),
           .next_v2_expiration = v2_->next_expiration(),
           .v2_expiry_backlog = v2_->has_expiry_backlog()};
 }
@@ -169,6 +171,8 @@ store_result store_core::execute(store_batch batch) {
     out.size_bytes = database_size();
   if (batch.pin)
     out.pinned = store_.pin();
+  if (batch.sample_times)
+    out.times = read::sample_revision_times(*store_.pin());
   out.v2_changes = v2_->take_changes();
   out.leases.upto = last;
   out.status = status();

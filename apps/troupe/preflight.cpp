@@ -7,10 +7,13 @@
 #include "actors/node/data/directory_inspection.hpp"
 #include "actors/node/data/etcd_files.hpp"
 #include "actors/node/data/identity.hpp"
+#include "actors/node/joining/force_check.hpp"
 #include "actors/node/joining/peer_url_matcher.hpp"
 #include "actors/node/witness/witness_target.hpp"
 #include "actors/runtime/log/log_sink.hpp"
+#include "actors/runtime/monotonic_clock.hpp"
 #include "apps/console/embedded_files.hpp"
+#include "storage/fs/posix_file_system.hpp"
 
 #include <algorithm>
 #include <cerrno>
@@ -111,16 +114,20 @@ void check_first_start(const options::server_options& wanted, findings& found) {
 
 void check_data(const options::server_options& wanted, findings& found) {
   const auto& node = wanted.node;
-  auto report = inspect_data_directory(node.data_dir, node.wal_dir);
-  auto etcd_dir = node.data_dir;
-  if (etcd_dir.extension() == ".troupe" && !holds_etcd_data(etcd_dir))
-    etcd_dir.replace_extension(".etcd");
-  if (!report.has_member && holds_etcd_data(etcd_dir)) {
-    found.migrations.push_back(etcd_dir.string() + " holds etcd's data. " + etcd_migration_advice);
+  auto report = inspect_data_directory(node);
+  if (!report.migration.empty()) {
+    found.migrations.push_back(report.migration);
     std::erase_if(report.problems,
                   [](const auto& text) { return text.ends_with(etcd_migration_advice); });
   } else if (!report.has_member) {
     check_first_start(wanted, found);
+  } else if (node.force_new_cluster && found.errors.empty() && report.problems.empty()) {
+    found.attempt("", [&] {
+      storage::posix_file_system files;
+      check_force(node, files,
+                  node.peer_tls ? std::make_shared<tls::tls_context>(*node.peer_tls) : nullptr,
+                  std::make_shared<monotonic_clock>());
+    });
   }
   found.add(report.problems, report.warnings);
 }

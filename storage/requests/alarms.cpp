@@ -107,6 +107,14 @@ std::set<std::pair<std::int32_t, std::uint64_t>> alarm_table::all() const {
   return result;
 }
 
+std::vector<member_id> alarm_table::full_members() const {
+  std::vector<member_id> result;
+  for (const auto& [which, by_quota] : by_quota_)
+    if (by_quota)
+      result.push_back({which.second});
+  return result;
+}
+
 bool alarm_table::has_client_space_alarm() const {
   return std::ranges::any_of(by_quota_, [](const auto& alarm) {
     return alarm.first.first == etcdserverpb::NOSPACE && !alarm.second;

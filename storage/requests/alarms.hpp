@@ -34,6 +34,9 @@ public:
   /// Type and member of each.
   std::set<std::pair<std::int32_t, std::uint64_t>> all() const;
 
+  /// Returns the members whose quota has raised NOSPACE.
+  std::vector<member_id> full_members() const;
+
   /// Whether a client has raised NOSPACE for any member.
   bool has_client_space_alarm() const;
 

@@ -165,6 +165,18 @@ troupepb::AuthorsResponse read_authors(const mvcc::pinned& state, bool shows_aut
   return response;
 }
 
+std::vector<revision_time> sample_revision_times(const mvcc::pinned& state) {
+  const auto newest = state.state().revision;
+  const auto span = newest - std::max<std::int64_t>(state.state().compacted, 1);
+  const auto step = (span / 100) + 1;
+  std::vector<revision_time> result;
+  for (auto left = span / step; left >= 0; --left)
+    if (const auto at = newest - (left * step);
+        const auto found = decode_stamp(stamp_of_revision(state, at)))
+      result.push_back({at, std::max(found->time_ms, result.empty() ? 0 : result.back().time_ms)});
+  return result;
+}
+
 troupepb::FindRevisionResponse find_revision(const mvcc::pinned& state,
                                              const troupepb::FindRevisionRequest& request,
                                              mvcc::scan_meter& meter) {

@@ -291,8 +291,8 @@ class SnapshotFile(Case):
         self.start(member)
         member.kill()
         member.arguments = []
-        self.start(member)
-        self.assertEqual(member.log_path.read_text().count("ignoring --initial-cluster"), 1)
+        with self.assertRaisesRegex(ServerFailed, "a cluster of only this member, but --initial-cluster lists 3"):
+            self.start(member)
 
     def test_damaged_files_are_refused(self):
         good = self.file.read_bytes()

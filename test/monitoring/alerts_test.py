@@ -50,6 +50,11 @@ def unsent(used):
     return {"troupe_client_unsent_bytes": used, "troupe_client_unsent_limit_bytes": 100}
 
 
+def disk(size, available, store):
+    return {"troupe_disk_size_bytes": size, "troupe_disk_available_bytes": available,
+            "etcd_mvcc_db_total_size_in_bytes": store}
+
+
 def witness(state, values=1):
     return {f'troupe_witness_state{{state="{state}"}}': values}
 
@@ -83,6 +88,12 @@ CASES = {
         Firing({'troupe_damaged_files{kind="store"}': 1}),
         Firing({"troupe_store_damage_found_total": "0x5 1x14"}),
         {'troupe_damaged_files{kind="store"}': 0, "troupe_store_damage_found_total": 1},
+    ],
+    "TroupeDiskNearlyFull": [
+        Firing(disk(size=10 << 30, available=900 << 20, store=1 << 20), "900Mi"),
+        Firing(disk(size=1 << 40, available=9 << 30, store=8 << 30), "9Gi"),
+        disk(size=10 << 30, available=1100 << 20, store=1 << 20),
+        disk(size=1 << 40, available=9 << 30, store=1 << 30),
     ],
     "TroupeScrubOverdue": [
         Firing({"troupe_scrub_last_pass_timestamp_seconds": -4 * DAY, "process_start_time_seconds": -4 * DAY}),

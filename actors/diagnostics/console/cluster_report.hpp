@@ -12,6 +12,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 
 namespace troupe::console {
@@ -31,6 +32,8 @@ struct local_sources {
   unsigned election_timeout_ms = 0;
   /// The end of the Raft log was unreadable when the member started.
   bool lost_log_tail = false;
+  /// See `MemberStatus.started_peer_urls`.
+  std::set<std::string> peer_urls = {};
 
   bool is_connected(member_id peer) const;
   /// 0 if it is not known, or the peer is not connected.

@@ -2,6 +2,7 @@
 
 #include "actors/diagnostics/findings/findings.hpp"
 #include "actors/runtime/load/load_report.hpp"
+#include "messages/bootstrap_record.hpp"
 #include "storage/quota/quota_report.hpp"
 
 #include <algorithm>
@@ -30,6 +31,7 @@ std::map<member_id, MemberStatus> configured_members(const diagnostics_call& cal
   for (const auto& [id, configured] : call.members.now.everyone()) {
     auto& member = members[id];
     member.set_name(configured.name);
+    member.mutable_peer_urls()->Add(configured.peer_urls.begin(), configured.peer_urls.end());
     member.set_learner(configured.is_learner);
     member.set_awaits_promotion(configured.awaits_vote);
     member.set_leader_priority(configured.leader_priority);
@@ -85,12 +87,15 @@ troupepb::ClusterStatus cluster_status(const diagnostics_call& call, const clust
   troupepb::ClusterStatus cluster;
   *cluster.mutable_header() = report.status.header();
   cluster.set_time(local.time->unix_seconds());
+  cluster.set_bootstrap_id(bootstrap_id_of(call.members.now).value);
   cluster.set_election_timeout_ms(local.election_timeout_ms);
   cluster.set_restricted(call.granted == unverified ? !auth_disabled : call.granted == restricted);
   for (auto& [id, member] : members_of(call, report, local)) {
     if (cluster.restricted()) {
       member.clear_name();
       member.clear_client_urls();
+      member.clear_peer_urls();
+      member.clear_started_peer_urls();
     }
     cluster.add_members()->Swap(&member);
   }

@@ -61,6 +61,10 @@ troupepb::MemberDetails member_reporter::details(bool with_load) const {
     static_cast<std::uint32_t>(counters.maintenance.damaged_store_files.value()));
   status.set_damaged_log_files(
     static_cast<std::uint32_t>(counters.maintenance.damaged_log_files.value()));
+  status.set_disk_bytes(static_cast<std::uint64_t>(counters.maintenance.disk_bytes.value()));
+  status.set_disk_available_bytes(
+    static_cast<std::uint64_t>(counters.maintenance.disk_available_bytes.value()));
+  status.mutable_started_peer_urls()->Add(local_.peer_urls.begin(), local_.peer_urls.end());
   status.set_lacks_log_tail(local_.lost_log_tail && counters.raft.leader_changes.value() == 0);
   status.set_backup_time(counters.maintenance.backup_stored_until.value());
   status.set_backup_base_failing(counters.maintenance.backup_base_failing.value() != 0);

@@ -29,6 +29,7 @@ constexpr std::uint64_t max_fsync_us = 50'000, min_fsyncs = 10;
 constexpr std::uint32_t max_elections = 3;
 constexpr std::uint64_t min_round_trips_per_timeout = 10;
 constexpr std::uint64_t quota_warning_percent = 80;
+constexpr std::uint64_t mib = 1 << 20, ample_disk_bytes = 2048 * mib;
 constexpr std::int64_t max_history = 100'000;
 constexpr std::int64_t certificate_warning = 14 * day;
 constexpr std::int64_t max_backup_age = 5 * minute;
@@ -267,18 +268,39 @@ void check_contact(ClusterStatus& cluster, const MemberStatus& member) {
 
 void check_files(ClusterStatus& cluster, const MemberStatus& member) {
   if (member.damaged_store_files() > 0)
-    add(
-      cluster, "store_damaged", Finding::DEGRADED, member, "has a damaged store",
-      {cluster.members_size() > 1
-         ? "It serves what it can read, and repairs itself from another member once its disk has "
-           "room for a second copy. Its log names the file. Check its disk."
-         : "Reads of the damaged part fail, and a write to it stops the member. Its log names the "
-           "file. Check its disk, and restore a backup or see `troupectl salvage --help`."});
+    add(cluster, "store_damaged", Finding::DEGRADED, member, "has a damaged store",
+        {cluster.members_size() > 1
+           ? "It serves what it can read, and repairs itself from another member once its disk has "
+             "room for a second copy. Its log names the file. Check its disk."
+           : "Reads of the damaged part fail, and so do writes to it. Its log names the "
+             "file. Check its disk, and restore a backup or see `troupectl salvage --help`."});
   if (member.damaged_log_files() > 0)
     add(
       cluster, "log_damaged", Finding::WARNING, member, "has a damaged Raft log segment",
       {"It keeps running, and releases the segment as the log grows. Its log names the file. Check "
        "its disk."});
+}
+
+void check_disk_space(ClusterStatus& cluster, const MemberStatus& member) {
+  // Compactions and snapshots need room for a second copy of the store.
+  if (const auto left = member.disk_available_bytes();
+      left < member.disk_bytes() / 10 && left < member.db_bytes() + ample_disk_bytes)
+    add(cluster, "disk_nearly_full", Finding::WARNING, member,
+        fmt::format("has only {} MiB left on a disk of {} MiB", left / mib,
+                    member.disk_bytes() / mib),
+        {"It stops when the disk is full. Remove other files, or enlarge the volume."});
+}
+
+void check_peer_urls(ClusterStatus& cluster, const MemberStatus& member) {
+  const auto& listed = member.peer_urls();
+  if (!listed.empty() && !member.started_peer_urls().empty()
+      && std::ranges::find_first_of(listed, member.started_peer_urls()) == listed.end())
+    add(cluster, "peer_url_changed", Finding::WARNING, member,
+        fmt::format("is listed at {}, but was started for {}", fmt::join(listed, ","),
+                    fmt::join(member.started_peer_urls(), ",")),
+        {"Its peers stay connected, but will dial the listed URLs after a restart. Restart it "
+         "with those. If they are wrong, correct them first:",
+         {fmt::format("troupectl member update {:x} --peer-urls=URLS", member.id())}});
 }
 
 void check_progress(ClusterStatus& cluster, const MemberStatus& member) {
@@ -349,8 +371,14 @@ remedy free_space(const ClusterStatus& cluster) {
 
 void check_alarms_and_quota(ClusterStatus& cluster) {
   std::set<int> types;
-  for (const auto& alarm : cluster.alarms())
+  std::set<std::string> full;
+  for (const auto& alarm : cluster.alarms()) {
     types.insert(alarm.alarm());
+    const auto owner = std::ranges::find(cluster.members(), alarm.memberid(), &MemberStatus::id);
+    if (alarm.alarm() == etcdserverpb::NOSPACE)
+      full.insert(owner != cluster.members().end() ? display_name(*owner)
+                                                   : fmt::format("{:x}", alarm.memberid()));
+  }
   const bool corrupt = types.erase(etcdserverpb::CORRUPT) != 0;
   if (corrupt)
     add(cluster, "alarm_corrupt", Finding::CRITICAL, "All writes are refused (CORRUPT alarm)",
@@ -368,7 +396,9 @@ void check_alarms_and_quota(ClusterStatus& cluster) {
     if (!corrupt) // The command clears all alarms.
       fix.commands.emplace_back("troupectl alarm disarm");
     add(cluster, "alarm_nospace", Finding::CRITICAL,
-        "The store is full, so puts are refused (NOSPACE alarm)", fix);
+        fmt::format("The store is full, so puts are refused (NOSPACE alarm of {})",
+                    fmt::join(full, ", ")),
+        fix);
   } else if (quota_percent(fullest) >= quota_warning_percent) {
     add(cluster, "quota_nearly_full", Finding::WARNING, fullest,
         fmt::format("uses {}% of its quota", quota_percent(fullest)), fix);
@@ -446,20 +476,35 @@ void check_compaction(ClusterStatus& cluster) {
       fmt::format("The history is not being compacted: it has {} revisions", kept), fix);
 }
 
-void check_versions(ClusterStatus& cluster) {
+/// Returns "A on m1, m2; B on m3" if the members that have a value differ in it; otherwise "".
+std::string differences(const ClusterStatus& cluster,
+                        std::string (*value_of)(const MemberStatus&)) {
   std::map<std::string, std::vector<std::string>> names;
   for (const auto& member : cluster.members())
-    if (!member.version().empty())
-      names[member.version()].push_back(display_name(member));
-  if (names.size() < 2)
-    return;
-  std::string title = "The members run different versions:";
-  for (const auto& [version, members] : names)
-    title += fmt::format(" {} on {};", version, fmt::join(members, ", "));
-  title.pop_back();
-  add(cluster, "mixed_versions", Finding::WARNING, title,
-      {"Install the newest release on the others, and restart one at a time. With systemd:",
-       {"systemctl restart " + server_program(cluster)}});
+    if (const auto value = value_of(member); !value.empty())
+      names[value].push_back(display_name(member));
+  std::vector<std::string> groups;
+  groups.reserve(names.size());
+  for (const auto& [value, members] : names)
+    groups.push_back(fmt::format("{} on {}", value, fmt::join(members, ", ")));
+  return groups.size() > 1 ? fmt::to_string(fmt::join(groups, "; ")) : "";
+}
+
+void check_equal_settings(ClusterStatus& cluster) {
+  if (const auto found = differences(cluster, [](const MemberStatus& of) { return of.version(); });
+      !found.empty())
+    add(cluster, "mixed_versions", Finding::WARNING, "The members run different versions: " + found,
+        {"Install the newest release on the others, and restart one at a time. With systemd:",
+         {"systemctl restart " + server_program(cluster)}});
+  const auto quota_of = [](const MemberStatus& of) -> std::string {
+    if (of.quota_bytes() > 0)
+      return fmt::format("{} bytes", of.quota_bytes());
+    return of.quota_bytes() < 0 ? "none" : "";
+  };
+  if (const auto found = differences(cluster, quota_of); !found.empty())
+    add(cluster, "unequal_quotas", Finding::WARNING, "The members have different quotas: " + found,
+        {"The smallest one stops the puts of the whole cluster. Restart the members one at a time "
+         "with the same --quota-backend-bytes."});
 }
 
 void check_backup(ClusterStatus& cluster) {
@@ -533,6 +578,8 @@ void assess(ClusterStatus& cluster) {
     else
       check_contact(cluster, member);
     check_files(cluster, member);
+    check_disk_space(cluster, member);
+    check_peer_urls(cluster, member);
     for (const auto& expiry : member.certificates())
       check_certificate(cluster, member, expiry);
   }
@@ -542,7 +589,7 @@ void assess(ClusterStatus& cluster) {
   check_prefix_quotas(cluster);
   check_roles(cluster);
   check_clocks(cluster);
-  check_versions(cluster);
+  check_equal_settings(cluster);
   check_backup(cluster);
   auto& findings = *cluster.mutable_findings();
   std::stable_sort(findings.pointer_begin(), findings.pointer_end(),

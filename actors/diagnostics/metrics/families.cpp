@@ -283,6 +283,11 @@ void write_maintenance(const maintenance_counters& from, family_writer& to) {
     "troupe_scrub_last_pass_timestamp_seconds",
     "Unix time at which the scrub last finished verifying all files; 0 before the first pass.",
     number(from.last_scrub));
+  to.gauge("troupe_disk_size_bytes",
+           "Size of the volume of the data or of the log, whichever has less available.",
+           number(from.disk_bytes));
+  to.gauge("troupe_disk_available_bytes", "Bytes that the member can still write to that volume.",
+           number(from.disk_available_bytes));
   to.begin("troupe_damaged_files", "The number of files that failed their last check.",
            prometheus::MetricType::Gauge);
   to.sample({{"kind", "store"}}, number(from.damaged_store_files));

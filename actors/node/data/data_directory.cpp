@@ -142,7 +142,7 @@ storage_error damage_error(const std::string& what, const std::string& data_dir)
 bool is_member_file(std::string_view name) {
   return name == data_directory::identity_name || name == "bootstrap-id" || name == "forced"
          || name == "installation" || name == "members" || name == "quarantine" || name == "log-end"
-         || name == "lost-tail" || name == "scrub" || name == "witness";
+         || name == "diverged" || name == "lost-tail" || name == "scrub" || name == "witness";
 }
 
 bool is_data_name(const std::string& name) {

@@ -4,6 +4,7 @@
 #include "actors/node/data/divergence_marker.hpp"
 #include "actors/node/data/etcd_files.hpp"
 #include "actors/node/data/file_owner.hpp"
+#include "actors/node/data/initial_cluster_check.hpp"
 #include "actors/node/data/known_members.hpp"
 #include "actors/node/data/log_directory.hpp"
 #include "actors/node/data/member_directory.hpp"
@@ -37,7 +38,7 @@ void check_writable(const fs::path& directory) {
 
 } // namespace
 
-directory_report inspect_data_directory(const fs::path& data_dir, const fs::path& wal_dir) {
+directory_report inspect_data_directory(const node_config& config) {
   directory_report report;
   const auto passes = [&](const auto& check) {
     try {
@@ -45,7 +46,7 @@ directory_report inspect_data_directory(const fs::path& data_dir, const fs::path
         check();
         return true;
       } catch (const std::runtime_error& failure) {
-        check_owner(failure.what(), data_dir, wal_dir);
+        check_owner(failure.what(), config.data_dir, config.wal_dir);
         throw;
       }
     } catch (const std::runtime_error& failure) {
@@ -53,13 +54,18 @@ directory_report inspect_data_directory(const fs::path& data_dir, const fs::path
       return false;
     }
   };
-  const auto root = absolute_path(data_dir);
-  const auto wal = absolute_path(wal_dir);
+  const auto root = absolute_path(config.data_dir);
+  const auto wal = absolute_path(config.wal_dir);
   storage::posix_file_system files;
   std::error_code missing;
   report.has_member = fs::exists(root / data_directory::identity_name, missing);
   const bool is_writable = passes([&] { check_writable(root); });
-  const bool is_ours = report.has_member || passes([&] { refuse_etcd_data(root); });
+  const bool is_ours = report.has_member || passes([&] {
+                         refuse_etcd_data(root);
+                         refuse_etcd_sibling(root);
+                       });
+  if (!is_ours && report.problems.back().ends_with(etcd_migration_advice))
+    report.migration = report.problems.back();
   if (!report.has_member && !wal.empty() && passes([&] { check_writable(wal); }))
     passes([&] { check_new_wal_dir(wal, root); });
   if (!is_writable || !is_ours || !fs::exists(root, missing))
@@ -75,11 +81,15 @@ directory_report inspect_data_directory(const fs::path& data_dir, const fs::path
   passes([&] { check_writable(root / "state"); });
   if (!identity)
     return report;
-  passes([&] { refuse_diverged(files, root.string()); });
+  if (!config.force_new_cluster)
+    passes([&] { refuse_diverged(files, root.string()); });
   passes([&] { check_writable(find_log(files, root, wal)); });
   passes([&] {
-    if (const auto known = noted_members(files, root.string()))
+    if (const auto known = noted_members(files, root.string())) {
       check_not_removed(known->now, identity->member, root.string());
+      if (auto warning = check_initial_cluster(config, *identity, known->now, true))
+        report.warnings.push_back(std::move(*warning));
+    }
     if (const auto found = quarantine{files, root.string()}.read(); found && found->active)
       report.warnings.push_back("the member is quarantined: " + found->reason);
   });

@@ -5,6 +5,7 @@
 #include "actors/node/data/member_directory.hpp"
 #include "storage/fs/whole_file.hpp"
 
+#include <algorithm>
 #include <charconv>
 #include <chrono>
 #include <fcntl.h>
@@ -46,6 +47,13 @@ void directory_upkeep::step(log_index applied) try {
     recorded_ = applied;
   ::close(file);
 } catch (const std::runtime_error&) { // NOLINT(bugprone-empty-catch): the next write reports it
+}
+
+fs::space_info directory_upkeep::fullest_volume() const try {
+  return std::ranges::min({fs::space(root_ / "state"), fs::space(log_)}, {},
+                          &fs::space_info::available);
+} catch (const fs::filesystem_error&) {
+  return {};
 }
 
 void directory_upkeep::refresh_times() const {

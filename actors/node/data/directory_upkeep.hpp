@@ -23,6 +23,9 @@ public:
   /// Call once a second. Does nothing once the directory was moved or replaced, and ignores errors.
   void step(log_index applied);
 
+  /// Returns the volume of the data or of the log, whichever has less available; zeros on errors.
+  std::filesystem::space_info fullest_volume() const;
+
 private:
   void refresh_times() const;
 

@@ -46,6 +46,18 @@ void refuse_etcd_data(const fs::path& data_dir) {
                                    + etcd_migration_advice};
 }
 
+void refuse_etcd_sibling(const fs::path& data_dir) {
+  const auto sibling = fs::path{data_dir}.replace_extension(".etcd");
+  // A directory that this user cannot read is not empty.
+  if (std::error_code error; data_dir.extension() == ".troupe" && fs::is_directory(sibling, error)
+                             && !fs::is_empty(sibling, error))
+    throw storage::storage_error{errc::data_foreign,
+                                 sibling.string() + " holds etcd's data, and " + data_dir.string()
+                                   + " would be an empty store without authentication. If you want "
+                                     "that, set --data-dir to another name. "
+                                   + etcd_migration_advice};
+}
+
 void refuse_etcd_wal(const fs::path& wal_dir) {
   if (holds_extension(wal_dir, ".wal"))
     throw storage::storage_error{errc::data_foreign,

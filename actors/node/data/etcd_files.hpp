@@ -12,6 +12,10 @@ bool holds_etcd_data(const std::filesystem::path& data_dir);
 /// @throws storage_error `data_foreign`, with advice on migrating, if `holds_etcd_data`.
 void refuse_etcd_data(const std::filesystem::path& data_dir);
 
+/// Refuses to create NAME.troupe beside NAME.etcd, which is etcd's default data directory.
+/// @throws storage_error `data_foreign`, with advice on migrating.
+void refuse_etcd_sibling(const std::filesystem::path& data_dir);
+
 /// @throws storage_error `data_foreign` if `wal_dir` contains etcd's WAL files.
 void refuse_etcd_wal(const std::filesystem::path& wal_dir);
 

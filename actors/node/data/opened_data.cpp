@@ -20,7 +20,6 @@
 #include "storage/auth/auth_store.hpp"
 #include "storage/engine/memory_engine.hpp"
 #include "storage/engine/rocksdb_engine.hpp"
-#include "storage/fs/whole_file.hpp"
 #include "storage/mvcc/digest.hpp"
 #include "storage/mvcc/lease_key.hpp"
 #include "storage/quota/quota_store.hpp"
@@ -82,19 +81,6 @@ std::optional<entry> forcing_entry(opened_data& data) {
   return entry{.id = {data.hard.term, data.log->last().index + 1},
                .kind = entry_kind::configuration,
                .payload = encode(alone)};
-}
-
-constexpr const char* forced_name = "forced";
-
-/// A flag that stays in a unit file would remove the new members at the next restart, while they
-/// continue as a cluster of their own.
-void refuse_repeated_force(const storage::file_system& files, const opened_data& data) {
-  if (in_force(data).everyone().size() > 1
-      && storage::holds_name(files, data.directory, forced_name))
-    throw storage::storage_error{
-      errc::data_foreign,
-      "--force-new-cluster is still set from the last start, and would remove the members that "
-      "were added since: remove the flag. To force a new cluster again, start once without it"};
 }
 
 /// Raises the boot count, and writes the first entry of a new log.
@@ -369,10 +355,6 @@ configuration opened_data::members() const {
                     : apply::stored_configuration(*store, identity.cluster);
 }
 
-void allow_force(storage::file_system& files, const opened_data& data) {
-  storage::remove_whole_file(files, data.directory, forced_name);
-}
-
 configuration in_force(const opened_data& data) {
   const auto newest =
     std::find_if(data.entries.rbegin(), data.entries.rend(),
@@ -488,14 +470,12 @@ opened_data open_data(const node_config& config, storage::file_system& files,
                                  data.directory
                                    + ": the member has been permanently removed from the cluster"};
   check_not_removed(data.members(), data.identity.member, data.directory);
-  check_initial_cluster(data, config);
-  if (config.force_new_cluster && data.log->last() != entry_id{})
-    refuse_repeated_force(files, data);
+  if (const auto warning = check_initial_cluster(config, data.identity, in_force(data),
+                                                 data.hard.boot != boot_count{}))
+    log::warn(*warning, {{"data-dir", data.directory}});
   start_boot(data, config);
-  if (config.force_new_cluster) {
-    storage::write_whole_file(files, data.directory, forced_name, {});
+  if (config.force_new_cluster)
     clear_diverged(files, data.directory);
-  }
   data.incarnation = draw(config, data.identity.member, data.hard.boot);
   return data;
 }

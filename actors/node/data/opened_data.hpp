@@ -100,7 +100,4 @@ opened_data open_data(const node_config& config, storage::file_system& files,
                       std::function<void(const storage::storage_error&)> on_store_failure,
                       const engine_opener& inspect = nullptr);
 
-/// Records a launch without --force-new-cluster, after which the flag is accepted again.
-void allow_force(storage::file_system& files, const opened_data& data);
-
 } // namespace troupe

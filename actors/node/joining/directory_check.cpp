@@ -31,21 +31,22 @@ std::string evidence_of(const node_config& config, const directory_summary& own,
   return {};
 }
 
-bool is_part_of_quorum(const peer::inquiry_result& one, std::span<const peer::inquiry_result> all) {
+} // namespace
+
+bool is_part_of_quorum(const peer::inquiry_result& one, std::span<const peer::inquiry_result> all,
+                       member_id also) {
   const auto now = decode_configuration(one.description->configuration);
   return now
          && raft::is_quorum(raft::electorate_of(*now),
                             [&](member_id id) {
-                              return std::ranges::any_of(all, [&](const auto& other) {
-                                return other.belongs_to(one.description->cluster,
-                                                        one.status.bootstrap)
-                                       && other.description->member == id;
-                              });
+                              return id == also || std::ranges::any_of(all, [&](const auto& other) {
+                                       return other.belongs_to(one.description->cluster,
+                                                               one.status.bootstrap)
+                                              && other.description->member == id;
+                                     });
                             })
          && now->members.size() > 1;
 }
-
-} // namespace
 
 std::optional<storage::storage_error>
 check_directory(const node_config& config, const directory_summary& own,
@@ -69,22 +70,6 @@ check_directory(const node_config& config, const directory_summary& own,
       return storage::storage_error{errc::data_foreign,
                                     describe_mismatch(path, own.identity.cluster, reply)};
   return std::nullopt;
-}
-
-std::optional<std::string> objection_to_force(const data_identity& own, bootstrap_id bootstrap,
-                                              bool is_copy,
-                                              std::span<const peer::inquiry_result> replies) {
-  for (const auto& reply : replies) {
-    if (!reply.belongs_to(own.cluster, bootstrap))
-      continue;
-    if (is_copy)
-      return "--force-new-cluster with --witness would take the witness from the member at "
-             + reply.url + ": start this copy without --witness";
-    if (is_part_of_quorum(reply, replies))
-      return "--force-new-cluster would remove a quorum that still runs, including " + reply.url
-             + ": remove the flag, or stop those members first";
-  }
-  return {};
 }
 
 } // namespace troupe

@@ -26,10 +26,9 @@ std::optional<storage::storage_error>
 check_directory(const node_config& config, const directory_summary& own,
                 std::span<const peer::inquiry_result> replies);
 
-/// Returns why --force-new-cluster would stop a cluster that still runs, if it would. Pure.
-/// @param is_copy the member has other peer URLs than it had, so its peers will not reach it.
-std::optional<std::string> objection_to_force(const data_identity& own, bootstrap_id bootstrap,
-                                              bool is_copy,
-                                              std::span<const peer::inquiry_result> replies);
+/// Whether the members that replied are a quorum of the cluster as `one` describes it. Pure.
+/// @param also a member that counts without a reply.
+bool is_part_of_quorum(const peer::inquiry_result& one, std::span<const peer::inquiry_result> all,
+                       member_id also = {});
 
 } // namespace troupe

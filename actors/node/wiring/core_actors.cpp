@@ -18,6 +18,7 @@
 #include "actors/watch/history/history.hpp"
 #include "actors/watch/hub/watch_hub.hpp"
 #include "messages/feature_level.hpp"
+#include "messages/outdated.hpp"
 #include "messages/version.hpp"
 #include "storage/engine/rocksdb_engine.hpp"
 
@@ -249,6 +250,9 @@ std::function<compare::scrub_step()> scrub_of(const node_config& config, const o
           upkeep = std::make_shared<directory_upkeep>(disk, data.directory), meter, period,
           time = std::move(time)] {
     upkeep->step({static_cast<std::uint64_t>(meter->apply.applied_index.value())});
+    const auto volume = upkeep->fullest_volume();
+    meter->maintenance.disk_available_bytes.set(static_cast<std::int64_t>(volume.available));
+    meter->maintenance.disk_bytes.set(static_cast<std::int64_t>(volume.capacity));
     const bool has_passed = scrub->step(time->unix_seconds());
     return compare::scrub_step{scrub->is_store_damaged(), has_passed && period.count() > 0};
   };
@@ -333,7 +337,7 @@ std::function<void(const node_failed&)> disowner(storage::file_system& disk,
   return [&disk, directory](const node_failed& what) {
     try {
       if (what.error == errc::data_foreign)
-        mark_diverged(disk, directory);
+        mark_diverged(disk, directory, diverged_error{}.what());
       else
         data_directory{disk, directory}.disown(what.reason);
     } catch (const storage::storage_error& failure) {

@@ -96,6 +96,8 @@ raft::member_config member_config_of(const node_config& config, opened_data& dat
   result.core.log_tail_bytes = config.log_tail_bytes;
   result.core.distant_bytes_in_flight = peer_window_bytes(config);
   result.core.pre_vote = config.pre_vote;
+  // Without Pre-Vote, a restarted member could depose the leader.
+  result.core.shortens_first_timeout = config.initial_election_tick_advance && config.pre_vote;
   if (config.leader_lease_reads)
     result.core.promised = (pace.election_ticks - 1) * pace.tick;
   result.core.max_learners = config.max_learners;

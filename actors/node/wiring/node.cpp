@@ -47,13 +47,7 @@ void check_for_etcd(const std::filesystem::path& data_dir) {
     return;
   }
   refuse_etcd_data(data_dir);
-  const auto sibling = std::filesystem::path{data_dir}.replace_extension(".etcd");
-  if (std::error_code missing;
-      data_dir.extension() == ".troupe" && std::filesystem::exists(sibling, missing))
-    log::warn(
-      "found an etcd data directory beside the new data directory; Troupe does not read it "
-      "and starts without its keys",
-      {{"etcd-data-dir", sibling}, {"data-dir", data_dir}, {"advice", etcd_migration_advice}});
+  refuse_etcd_sibling(data_dir);
 }
 
 std::shared_ptr<const auth::jwt_codec> load_jwt_codec(const std::string& auth_token) try {

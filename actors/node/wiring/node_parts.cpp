@@ -10,6 +10,7 @@
 #include "actors/node/data/member_directory.hpp"
 #include "actors/node/data/nested_directory.hpp"
 #include "actors/node/data/received_state.hpp"
+#include "actors/node/joining/force_check.hpp"
 #include "actors/node/joining/joining.hpp"
 #include "actors/node/joining/peer_url_matcher.hpp"
 #include "actors/node/wiring/core_settings.hpp"
@@ -204,7 +205,7 @@ void node::parts::start() {
   if (is_launch)
     prepare_directory();
   if (config.force_new_cluster)
-    check_force();
+    check_force(config, *files, peer_certificates, time);
   data = open_data(
     config, *files, rocksdb_opener(config), *states,
     [relay = failures](const storage::storage_error& failure) {
@@ -217,14 +218,17 @@ void node::parts::start() {
   }
   pins->pin(data.directory);
   pins->pin(data_directory::existing(*files, data.directory).log_path());
-  if (is_launch && !config.force_new_cluster)
-    allow_force(*files, data);
+  if (is_launch)
+    record_force(config, *files);
   // Before this member can vote, or a leader can fill the gap in an old copy's log.
   if (is_launch && !config.force_new_cluster && data.hard.boot > boot_count{1})
     check_with_peers();
   // Once: should the node start anew, it has others again.
   config.force_new_cluster = false;
   const auto identity = data.identity;
+  std::set<std::string> peer_urls{std::from_range, config.advertise_peer_urls};
+  peer_urls.insert_range(listed_peer_urls(config));
+  peer_urls.insert_range(in_force(data).members[identity.member].peer_urls);
   own_id = identity.member;
   own_cluster = identity.cluster;
   metrics = metrics_of(config, data, counters);
@@ -248,8 +252,8 @@ void node::parts::start() {
         : ask_to_join(config, identity, peer_certificates, time).others;
   // A member that is out for good keeps away from the others.
   if (!data.quarantine || !data.quarantine->is_for_good())
-    network = open_peer_network(config, data, peer_certificates, time, peer_counters, introduced,
-                                failures, attachments.link_filter, founded_with);
+    network = open_peer_network(config, *files, data, peer_certificates, time, peer_counters,
+                                introduced, failures, attachments.link_filter, founded_with);
   core_surroundings around{
     .time = time, .metrics = metrics, .join = {}, .seams = {}, .transfer = make_state_transfer()};
   if (network) {
@@ -294,7 +298,7 @@ void node::parts::start() {
                 {metrics, peer_counters, time, time->now(), config.warning_unary_request_duration,
                  identity.cluster, config.name,
                  config.auto_compaction.period.count() > 0 || config.auto_compaction.revisions > 0,
-                 config.election_timeout_ms, lost_log_tail});
+                 config.election_timeout_ms, lost_log_tail, std::move(peer_urls)});
   actors.start_ticking(*core);
   failures->connect(actors.supervisor);
   if (!data.quarantine)

@@ -67,9 +67,6 @@ struct node::parts {
   /// Asks the peers whether the opened directory may be used. @throws storage_error if not.
   void check_with_peers();
 
-  /// Asks the peers before --force-new-cluster removes them. @throws launch_error if they run.
-  void check_force();
-
   /// See `release_lock_of_old_copy`.
   void release_outdated_lock() const;
 

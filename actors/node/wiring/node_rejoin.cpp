@@ -105,29 +105,6 @@ void node::parts::check_with_peers() {
   throw storage::storage_error{*failure};
 }
 
-void node::parts::check_force() {
-  const auto root = absolute_path(config.data_dir).string();
-  const auto own = data_directory{*files, root}.identity();
-  auto known = noted_members(*files, root);
-  if (!own || !known)
-    return;
-  const bool is_copy = member_with_own_urls(config, known->now) != own->member;
-  if (const auto log = data_directory{*files, root}.log_path();
-      is_copy && config.wal_dir.empty() && !is_within(log, root))
-    throw launch_error{
-      root + " has other peer URLs than before, so it may be a copy, and its Raft log is in " + log
-      + ", which this start would change; copy the log too, and pass its place as --wal-dir"};
-  if (is_copy && !witness_settings)
-    return;
-  known->now.members.erase(own->member);
-  peer_survey survey{config, peer_certificates, time};
-  survey.add(known->now);
-  const auto bootstrap = read_bootstrap_id(*files, root);
-  if (const auto objection = survey.find_objection(
-        [&](const auto& replies) { return objection_to_force(*own, bootstrap, is_copy, replies); }))
-    throw launch_error{*objection};
-}
-
 void node::parts::rejoin() {
   pins->clear();
   const auto root = absolute_path(config.data_dir);

@@ -218,12 +218,15 @@ void replica::release_flushed(log_index kept_behind) {
 }
 
 unsigned replica::draw_election_timeout() {
+  const bool is_short = std::exchange(config_.shortens_first_timeout, false);
   if (is_only_voter() && leader_ == member_id{})
     return 1;
   // Not std::uniform_int_distribution: its results differ between standard libraries.
   const auto drawn = config_.election_timeout_ticks
                      + static_cast<unsigned>(chance_() % config_.election_timeout_ticks);
-  return config_.lacks_state ? 4 * drawn : drawn;
+  if (config_.lacks_state)
+    return 4 * drawn;
+  return is_short ? drawn - config_.election_timeout_ticks + (2 * config_.heartbeat_ticks) : drawn;
 }
 
 unsigned replica::election_delay() const {

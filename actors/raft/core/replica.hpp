@@ -32,6 +32,8 @@ struct core_config {
   unsigned heartbeat_ticks = 1;
   /// Ask whether an election can be won before the term is raised for it (thesis 9.6).
   bool pre_vote = true;
+  /// The first election timeout is two heartbeats and its random part.
+  bool shortens_first_timeout = false;
   /// What a follower promises its leader from each append on: for so long it elects nobody else. A
   /// leader whose quorum promises so serves reads without a round (thesis 6.4.1). Not above
   /// `election_timeout_ticks` less one, since the first tick may come at once; 0: no promises.

@@ -324,6 +324,9 @@ struct maintenance_counters {
   counter damage_found;
   /// Unix time at which the last pass of the scrub finished; 0 before the first.
   gauge last_scrub;
+  /// Of the volume of the data or of the log, whichever has less available; 0 if unknown.
+  gauge disk_bytes;
+  gauge disk_available_bytes;
   gauge damaged_store_files;
   gauge damaged_log_files;
   /// Times when another member's state was found to differ from that of the majority.

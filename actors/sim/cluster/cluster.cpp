@@ -33,6 +33,7 @@ node_config config_of(const cluster_config& config, node_number number) {
     result.initial_cluster.push_back({name_of(each), urls(each)});
   result.heartbeat_interval_ms = config.heartbeat_interval_ms;
   result.election_timeout_ms = config.election_timeout_ms;
+  result.initial_election_tick_advance = false; // Users' seeds and fault scripts keep their timing.
   result.json_gateway = false;
   result.max_learners = 2;
   result.bcrypt_cost = 4;

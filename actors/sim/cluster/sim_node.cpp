@@ -116,8 +116,6 @@ void sim_node::start(const doors& open) {
         return open_engine(directory);
       },
       *states_, [this](const storage::storage_error& failure) { failure_ = failure.what(); });
-    if (!config_.force_new_cluster)
-      allow_force(disk, data_);
     // As a node does that began to join: its log does not reach so far yet.
     if (data_.identity.joined && !in_force(data_).contains(id_))
       introduced = open.ask(data_.identity).others;

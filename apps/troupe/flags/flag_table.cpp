@@ -29,8 +29,8 @@ constexpr server_flag member[] = {
   {"election-timeout", count, field<&node_config::election_timeout_ms>,
    "Time in milliseconds that a follower waits for a heartbeat before it starts an election. At "
    "least 5 times --heartbeat-interval, at most 50000."},
-  {"initial-election-tick-advance", boolean, "true", no_effect,
-   "Shorten the first election timeout after startup."},
+  {"initial-election-tick-advance", boolean, field<&node_config::initial_election_tick_advance>,
+   "Shorten the first election timeout after startup. Has no effect with --pre-vote=false."},
   {"listen-peer-urls", urls, "http://localhost:2380", honoured,
    "Comma-separated URLs to listen on for traffic from other members. The host must be an IP "
    "address or localhost. The scheme is http, https, unix or unixs."},

@@ -6,10 +6,12 @@
 #include <algorithm>
 #include <ctime>
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <future>
 #include <google/protobuf/text_format.h>
 #include <google/protobuf/util/json_util.h>
 #include <optional>
+#include <ranges>
 #include <utility>
 #include <vector>
 
@@ -177,26 +179,63 @@ troupepb::ClusterStatus status_from_any_endpoint(context& it) {
   }
 }
 
+/// Whether an endpoint serves another cluster than the one that `cluster` describes.
+bool is_separate(const troupepb::ClusterStatus& cluster, const member_probe& probe) {
+  if (probe.status.header().cluster_id() != cluster.header().cluster_id())
+    return true;
+  if (!probe.cluster)
+    return false;
+  const auto& other = *probe.cluster;
+  if (cluster.bootstrap_id() != 0 && other.bootstrap_id() != 0
+      && cluster.bootstrap_id() != other.bootstrap_id())
+    return true;
+  // After --force-new-cluster, both sides may have a quorum.
+  const auto lacks_leader_of = [](const auto& one, const auto& led) {
+    return led.leader() != 0
+           && !std::ranges::contains(one.members(), led.leader(), &troupepb::MemberStatus::id);
+  };
+  return cluster.failures_tolerated() >= 0 && other.failures_tolerated() >= 0
+         && (lacks_leader_of(cluster, other) || lacks_leader_of(other, cluster));
+}
+
+void report_separate(troupepb::ClusterStatus& cluster, const std::vector<std::string>& endpoints) {
+  auto& finding = *cluster.add_findings();
+  finding.set_kind("separate_clusters");
+  finding.set_severity(troupepb::Finding::CRITICAL);
+  finding.set_title(fmt::format("The endpoints serve separate clusters: this one is not at {}",
+                                fmt::join(endpoints, ", ")));
+  finding.set_advice("Clients see different keys at each. Check --endpoints. If they should be one "
+                     "cluster, keep one side, and add the other members with empty directories.");
+  auto& all = *cluster.mutable_findings();
+  std::rotate(all.pointer_begin(), all.pointer_end() - 1, all.pointer_end());
+  cluster.set_degraded(true);
+}
+
 } // namespace
 
 troupepb::ClusterStatus fetch_cluster_status(context& it) {
   auto cluster = status_from_any_endpoint(it);
   const auto options = it.connection();
-  if (cluster.failures_tolerated() >= 0 || options.endpoints.size() < 2)
+  if (options.endpoints.size() < 2)
     return cluster;
-  // That member may be cut off from a working majority.
   std::vector<std::future<std::optional<member_probe>>> probes;
   for (const auto& endpoint : options.endpoints) {
     auto one = options;
     one.endpoints = {endpoint};
     probes.push_back(std::async(std::launch::async, probe_member, one));
   }
-  for (auto& each : probes) {
-    const auto probe = each.get();
-    if (probe && probe->cluster && probe->cluster->failures_tolerated() >= 0
-        && probe->cluster->header().cluster_id() == cluster.header().cluster_id())
-      return *probe->cluster;
+  std::vector<std::string> separate;
+  for (auto [endpoint, pending] : std::views::zip(options.endpoints, probes)) {
+    const auto probe = pending.get();
+    if (probe && is_separate(cluster, *probe))
+      separate.push_back(endpoint);
+    // The first member may be cut off from a working majority.
+    else if (probe && probe->cluster && cluster.failures_tolerated() < 0
+             && probe->cluster->failures_tolerated() >= 0)
+      cluster = *probe->cluster;
   }
+  if (!separate.empty())
+    report_separate(cluster, separate);
   return cluster;
 }
 

@@ -6,7 +6,8 @@
 namespace troupe::ctl {
 
 /// Returns the response of Diagnostics.Status. For etcd and older releases, it assembles one from
-/// each member's Status and metrics. @throws command_failed, call_failed
+/// each member's Status and metrics. Adds a finding if the endpoints serve separate clusters.
+/// @throws command_failed, call_failed
 troupepb::ClusterStatus fetch_cluster_status(context& it);
 
 } // namespace troupe::ctl

@@ -44,6 +44,23 @@ TEST(auto_compaction, long_period_compacts_each_hour) {
   EXPECT_EQ(run(policy, 361), (targets{{240min, 60}, {300min, 120}, {360min, 180}}));
 }
 
+TEST(auto_compaction, history_from_before_the_start_counts_from_its_newest_revision) {
+  const auto first_target = [](const std::vector<revision_time>& times) {
+    auto_compaction policy{{.kind = mode::periodic, .retention_period = 10min}, at(0min)};
+    policy.add_history(times, at(0min));
+    auto now = 0min;
+    std::optional<std::int64_t> target;
+    while (!(target = policy.on_tick(at(now), 100, true)))
+      ++now;
+    return std::pair{now, *target};
+  };
+  constexpr std::int64_t minute = 60'000;
+  EXPECT_EQ(first_target({{10, 0}, {20, 5 * minute}, {30, 9 * minute}, {40, 16 * minute}}),
+            (targets::value_type{0min, 20}));
+  EXPECT_EQ(first_target({{10, 0}, {20, 7 * minute}}), (targets::value_type{3min, 10}));
+  EXPECT_EQ(first_target({}), (targets::value_type{10min, 100}));
+}
+
 TEST(auto_compaction, nothing_new_is_not_compacted_again) {
   auto_compaction policy{{.kind = mode::periodic, .retention_period = 10min}, at(0min)};
   int asked = 0;

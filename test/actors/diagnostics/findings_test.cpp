@@ -133,6 +133,16 @@ TEST_F(cluster_findings, mixed_versions_are_listed_with_their_members) {
   EXPECT_TRUE(cluster.findings(0).title().ends_with("v1 on 1, 3; v2 on 2"));
 }
 
+TEST_F(cluster_findings, a_disk_is_nearly_full_if_little_is_left_of_it_and_beside_the_store) {
+  change(2, "disk_bytes: 1000000000 disk_available_bytes: 110000000");
+  change(3, "disk_bytes: 1000000000000 disk_available_bytes: 9000000000");
+  EXPECT_EQ(kinds(), "");
+  change_all("quota_bytes: -1");
+  change(2, "disk_available_bytes: 90000000");
+  change(3, "db_bytes: 8000000000");
+  EXPECT_EQ(kinds(), "disk_nearly_full disk_nearly_full");
+}
+
 TEST_F(cluster_findings, the_fix_for_nospace_does_not_clear_a_corrupt_alarm) {
   for (const int type : {1, 2, 3})
     cluster.add_alarms()->set_alarm(static_cast<etcdserverpb::AlarmType>(type));

@@ -179,6 +179,13 @@ TEST(follower_core, election_timeouts_are_spread_over_the_whole_range_5_2) {
   EXPECT_EQ(*drawn.rbegin(), 19u);
 }
 
+TEST(follower_core, only_the_first_election_timeout_is_shortened) {
+  auto state = make_replica({.limits = {.shortens_first_timeout = true}});
+  EXPECT_LE(state.draw_election_timeout(), 11U);
+  for (int i = 0; i < 100; ++i)
+    EXPECT_GE(state.draw_election_timeout(), 10U);
+}
+
 // --- appends (paper 5.3)
 
 TEST(follower_core, appends_what_follows_its_log_5_3) {

@@ -81,3 +81,5 @@ if(NOT TROUPE_SANITIZE)
   troupe_python_test(troupe_memory_long SCRIPT memory_test.py ARGUMENTS $<TARGET_FILE:troupe> Full LABELS long TIMEOUT 1800)
 endif()
 troupe_python_test(troupe_field_faults SCRIPT field_faults_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS COST 15)
+troupe_python_test(troupe_wrong_settings SCRIPT wrong_settings_test.py
+  ARGUMENTS $<TARGET_FILE:troupe> $<TARGET_FILE:troupectl> WAITS COST 25)

@@ -104,14 +104,16 @@ class Etcd(Running):
         self.assertIn("also holds etcd data", member.log_path.read_text())
         self.assertEqual(etcdctl([member], "get", "ours"), "ours\n1\n")
 
-    def test_its_default_directory_beside_a_new_one_gets_a_warning(self):
+    def test_no_empty_store_is_created_beside_its_default_directory(self):
         server = self.troupe("--data-dir=")
-        shutil.move(self.etcd_data(), server.directory / "m1.etcd")
-        for _ in range(2):
-            self.start([server])
-            server.kill()
-        self.assertTrue((server.directory / "m1.troupe").is_dir())
-        self.assertEqual(server.log_path.read_text().count("found an etcd data directory beside"), 1)
+        own, theirs = server.directory / "m1.troupe", server.directory / "m1.etcd"
+        shutil.move(self.etcd_data(), theirs)
+        self.assertRegex(self.refusal(server), "m1.etcd holds etcd's data.*troupectl migrate")
+        self.assertFalse(own.exists())
+        ctl(TROUPECTL, [], "migrate", theirs, f"--data-dir={own}", "--name=m1",
+            f"--initial-advertise-peer-urls={server.peer_url}", f"--initial-cluster=m1={server.peer_url}")
+        self.start([server])
+        self.assertNotEqual(etcdctl([server], "get", "", "--from-key"), "")
 
     def test_its_cluster_can_be_neither_joined_nor_bootstrapped_with(self):
         etcd = self.etcd()

@@ -13,7 +13,7 @@ from running_cluster import API, Running, etcdctl, until
 from auth_client import Caller  # isort: skip
 from deadlines import PATIENCE_SECONDS
 from etcd_api import Client, supported_feature_level  # isort: skip
-from server_process import founding  # isort: skip
+from server_process import ServerFailed, founding  # isort: skip
 
 
 def lines(member, text):
@@ -77,12 +77,14 @@ class Faults(Running):
         for member in members:
             until(lambda m=member: "--force-new-cluster" in m.log_path.read_text(), member.log_tail)
             self.assertIn("bootstrap ID mismatch", member.log_path.read_text())
-        etcdctl(lost, "put", "later", "v")
-        self.assertEqual(etcdctl(lost, "get", "precious"), "")
-        self.assertTrue(all(member.running for member in members))
+        for member in lost:
+            self.assertNotEqual(member.wait_end(), 0)
+        self.assertTrue(last.running)
+        last.kill()
+        # Also while the older member is down.
+        with self.assertRaisesRegex(ServerFailed, "holds the data of an older bootstrap"):
+            self.start(lost)
 
-        for member in members:
-            member.kill()
         last.arguments.append("--force-new-cluster")
         self.start([last])
         self.assertEqual(etcdctl([last], "get", "", "--from-key"), "precious\nonly copy\n")

@@ -121,6 +121,15 @@ class Force(Steps):
         self.assertNotEqual(forced.wait_end(), 0)
         self.assertIn("--force-new-cluster is still set", forced.log_tail())
 
+    def test_flag_can_be_repeated_each_time_the_peer_is_lost(self):
+        forced, lost = self.found(2, TIMING)
+        for name in "m3", "m4":
+            self.write(lost)
+            lost.kill()
+            self.restart(forced, "--force-new-cluster")
+            self.write(forced)
+            lost = self.add(name, [forced])
+
     def test_flag_is_refused_while_the_others_have_a_quorum(self):
         forced, *others = self.found(3, TIMING)
         self.write(forced)

@@ -51,7 +51,7 @@ class Preflight(unittest.TestCase):
 
     def test_lists_all_problems_of_flags_variables_and_files(self):
         (self.directory / "data/log").mkdir(parents=True)
-        (self.directory / "data/log/other").touch()
+        (self.directory / "data/log/0000000000000001.seg").touch()
         found = self.check("--name=n", "--max-wal", "3", "--max-txn-ops=a\nb", "--election-timeout=1", "--enable-pprof",
                            "--listen-metrics-urls=https://127.0.0.1:1", "--listen-peer-urls=http://127.0.0.1:1",
                            "--auto-tls", "--trusted-ca-file=missing.crt", "--auth-token=jwt", "--log-outputs=data",

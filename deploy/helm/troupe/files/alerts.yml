@@ -82,6 +82,18 @@ groups:
           description: A disk of {{ $labels.instance }} hangs, or it cannot reach its leader.
           action: Its log says what to check, under "member is degraded". It recovers without a restart.
 
+      - alert: TroupeDiskNearlyFull
+        expr: >-
+          troupe_disk_available_bytes < troupe_disk_size_bytes / 10
+          and troupe_disk_available_bytes < etcd_mvcc_db_total_size_in_bytes + 2 * 1024 ^ 3
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: The disk of a Troupe member is nearly full.
+          description: The member {{ $labels.instance }} has {{ $value | humanize1024 }}B left, and stops at none.
+          action: Remove other files, or enlarge the volume.
+
   - name: troupe-quotas
     rules:
       - alert: TroupePrefixNearQuota
