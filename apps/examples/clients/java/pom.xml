@@ -16,6 +16,12 @@
       <artifactId>jetcd-core</artifactId>
       <version>0.8.7</version>
     </dependency>
+    <!-- jetcd's own version uses sun.misc.Unsafe, about which Java warns at each start. -->
+    <dependency>
+      <groupId>com.google.protobuf</groupId>
+      <artifactId>protobuf-java</artifactId>
+      <version>4.37.1</version>
+    </dependency>
     <!-- Discards jetcd's log. Use slf4j-simple to see it. -->
     <dependency>
       <groupId>org.slf4j</groupId>
