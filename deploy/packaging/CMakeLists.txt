@@ -1,10 +1,11 @@
 # The Debian packages, one per install component. deploy/package configures this project, which compiles nothing, with
-# VERSION, REVISION, MAINTAINER, ARCHITECTURE, EMULATOR and STAGE. STAGE has Troupe's installed components and the man
-# pages. EMULATOR runs the programs of a cross build, and is otherwise empty.
-cmake_minimum_required(VERSION 3.25)
+# VERSION, REVISION, MAINTAINER, ARCHITECTURE, EMULATOR and STAGE. STAGE has Troupe's installed components, the man
+# pages and the output of private_runtime.py. EMULATOR runs the programs of a cross build, and is otherwise empty.
+cmake_minimum_required(VERSION 4.4)
 project(troupe VERSION ${VERSION} LANGUAGES NONE)
 
 set(programs ${STAGE}/programs/usr)
+set(runtime ${STAGE}/runtime)
 set(generated ${CMAKE_CURRENT_BINARY_DIR}/generated)
 set(this_version "(= ${VERSION}-${REVISION})")
 
@@ -35,8 +36,19 @@ ${ARG_DESCRIPTION}" PARENT_SCOPE)
 
   install(FILES copyright ../../NOTICE ${generated}/changelog.Debian.gz
     DESTINATION usr/share/doc/${name} COMPONENT ${name})
+  # Debian's libstdc++ may be older than the compiler's. A copy per package keeps each installable alone.
+  if(ARG_PROGRAMS AND EXISTS ${runtime})
+    install(DIRECTORY ${runtime}/lib/ DESTINATION usr/lib/${name} COMPONENT ${name})
+    install(FILES ${runtime}/gcc-runtime.copyright DESTINATION usr/share/doc/${name} COMPONENT ${name})
+  endif()
   foreach(program IN LISTS ARG_PROGRAMS)
-    install(PROGRAMS ${programs}/bin/${program} DESTINATION usr/bin COMPONENT ${name})
+    file(COPY ${programs}/bin/${program} DESTINATION ${generated}/bin)
+    if(EXISTS ${runtime})
+      find_program(PATCHELF patchelf REQUIRED)
+      execute_process(COMMAND ${PATCHELF} --set-rpath /usr/lib/${name} ${generated}/bin/${program}
+        COMMAND_ERROR_IS_FATAL ANY)
+    endif()
+    install(PROGRAMS ${generated}/bin/${program} DESTINATION usr/bin COMPONENT ${name})
     install(DIRECTORY ${STAGE}/man/${program}/ DESTINATION usr/share/man/man1 COMPONENT ${name})
   endforeach()
 endfunction()
@@ -96,10 +108,9 @@ list(JOIN libraries ", " libraries)
 debian_package(libtroupe-dev
   SECTION libdevel
   DEPENDS "${libraries}, pkg-config"
-  RECOMMENDS "cmake (>= 3.25), g++"
   SUMMARY "distributed key-value store compatible with etcd - C++ library"
-  DESCRIPTION "This package has the headers, static libraries and CMake package for\nembedded nodes and clients.")
-install(DIRECTORY ${STAGE}/development/usr DESTINATION . COMPONENT libtroupe-dev)
+  DESCRIPTION "This package has the headers, static libraries and CMake package for\nembedded nodes and clients. They need GCC 16 and CMake 4.4.")
+install(DIRECTORY ${STAGE}/development/usr/ DESTINATION usr COMPONENT libtroupe-dev)
 
 execute_process(COMMAND env -i ${EMULATOR} ${programs}/bin/troupe --version OUTPUT_VARIABLE versions
   COMMAND_ERROR_IS_FATAL ANY)

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Writes the file system of the container image. The last stage of deploy/Dockerfile adds the data directories.
 
 Usage: image_root.py DIRECTORY TROUPE TROUPECTL
@@ -54,7 +54,7 @@ def write_root(root: Path, programs: list[Path]) -> None:
         "etc/ssl/certs/ca-certificates.crt": "".join(file.read_text().strip() + "\n" for file in authorities),
         # Vulnerability scanners read these two.
         "etc/os-release": Path("/etc/os-release").read_text(),
-        "var/lib/dpkg/status": bundle.output_of("dpkg-query", "--status", *sorted(packages)),
+        "var/lib/dpkg/status": bundle.output_of("dpkg-query", "--status", *sorted(packages - {bundle.RUNTIME})),
     }
     for name, text in files.items():
         (root / name).write_text(text)

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Writes compressed man pages for one of Troupe's programs and its commands, from their --help output.
 
 Usage: man_pages.py PROGRAM VERSION DIRECTORY [EMULATOR]

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Builds the server with link-time and profile-guided optimization, for the packages and the image.
 
 Usage: profile_guided.py BUILD_TREE

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Downloads the Debian source packages of the libraries in a tarball or an image, as their licences require.
 
 Usage: sources.py BUNDLED_PACKAGES_TXT ARCHIVE.tar

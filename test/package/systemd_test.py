@@ -16,6 +16,7 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
+import program_image
 import systemd_host
 from chroot import run
 from deadlines import LONG_TIMEOUTS, PATIENCE_SECONDS
@@ -225,8 +226,10 @@ class Source(Case):
         if not (FILES / "source").exists():
             run("env", f"DESTDIR={FILES / 'source'}", "cmake", "--install", BUILD, "--prefix=/usr/local",
                 "--component=programs", "--strip")
+            program_image.copy_runtime(FILES / "source/usr/local/bin/troupe", FILES / "source/usr/local/lib")
         host = self.host(mounts={"/source": FILES / "source/usr/local"})
         host.run("cp", "-r", "/source/.", "/usr/local")
+        host.run("ldconfig")
         return host
 
     def test_first_installation(self):
@@ -249,7 +252,7 @@ class Source(Case):
         host.wait_for_backup()
         self.assertTrue(host.exists("/var/lib/private/troupe/identity"))
         host.run("cp", "-r", "--remove-destination", "/source/.", "/usr/local")
-        host.as_written("upgrading.md", "systemd-sysusers")
+        host.as_written("../../CHANGELOG.md", "systemd-sysusers")
         self.assert_serves_and_backs_up(host)
         self.assertEqual(host.journal("troupe-backup").count("stored a base"), 1)
 

@@ -163,7 +163,10 @@ class Starting(EmptyRoot):
     def test_each_bundled_package_has_its_licence(self):
         licences = UNPACKED / "share/licenses"
         bundled = {line.split()[0] for line in (licences / "bundled-packages.txt").read_text().splitlines()}
-        self.assertLess({"libc6", "libstdc++6", "libjemalloc2", "nlohmann-json3-dev", "node-diff"}, bundled)
+        self.assertLess({"libc6", "libjemalloc2", "nlohmann-json3-dev", "node-diff"}, bundled)
+        (runtime,) = bundled & {"gcc-runtime", "libstdc++6"}
+        self.assertIn("GCC RUNTIME LIBRARY EXCEPTION", (licences / f"{runtime}.copyright").read_text())
+        self.assertIn("GENERAL PUBLIC LICENSE", (licences / "GPL-3").read_text())
         self.assertEqual({path.stem for path in licences.glob("*.copyright")}, {"troupe", *bundled})
         self.assertIn("LESSER GENERAL PUBLIC LICENSE", (licences / "LGPL-2.1").read_text())
         self.assertIn("-sources.tar", (licences / "NOTICE").read_text())

@@ -12,6 +12,7 @@ import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
 import chroot
+import program_image
 from auth_client import Caller, jwt_flag, password_of
 from pki import Authority
 from server_process import founding
@@ -43,6 +44,7 @@ class Fips(unittest.TestCase):
                    .relative_to(system.root), "-out", "/fipsmodule.cnf")
         config = system.write("/fips.cnf", CONFIG.format(directory=system.root))
         libraries = next(system.root.glob("usr/lib/*/libssl.so.3")).parent
+        program_image.copy_runtime(PROGRAMS[0], libraries)
         self.launcher = [shutil.which("env"), f"OPENSSL_CONF={config}", f"OPENSSL_MODULES={libraries}/ossl-modules",
                          str(next(libraries.glob("ld-linux*"))), "--library-path", str(libraries)]
         keygen = [*self.launcher, system.path("/usr/bin/openssl"), "genpkey", "-algorithm"]

@@ -6,6 +6,7 @@ import json
 import pathlib
 import platform
 import re
+import shutil
 import subprocess
 import tarfile
 import tempfile
@@ -17,6 +18,13 @@ def libraries(program):
     """The paths of a program's shared libraries. A static program has none."""
     listing = subprocess.run(["ldd", program], capture_output=True, text=True).stdout
     return re.findall(r"(/\S+) \(0x", listing)
+
+
+def copy_runtime(program, directory):
+    """Copies the program's libstdc++ and libgcc, for a system whose own are older than the compiler's."""
+    for library in libraries(program):
+        if pathlib.Path(library).name in ("libstdc++.so.6", "libgcc_s.so.1"):
+            shutil.copy(library, directory)
 
 
 def _add(archive, name, content, mode=0o644):
