@@ -2,7 +2,7 @@
 #
 #   docker build -f deploy/Dockerfile -t troupe:0.6.0 .
 
-# The Debian image that compiles the programs. The result has its libraries, and nothing else of it.
+# The Debian image that compiles the programs. The result has its libraries and GCC's, and nothing else of it.
 ARG BASE_IMAGE=debian:12
 
 FROM ${BASE_IMAGE} AS build
@@ -11,9 +11,11 @@ ARG SOURCE_DIR=/src
 ARG CCACHE_DIR=/var/cache/ccache
 ENV LANG=C.UTF-8
 WORKDIR ${SOURCE_DIR}
-COPY deploy/setup deploy/packages.txt deploy/packaging/image-packages.txt deploy/
+COPY --from=mambaorg/micromamba:2 /bin/micromamba /usr/local/bin/
+COPY deploy/setup deploy/toolchain deploy/packages.txt deploy/packaging/image-packages.txt deploy/
 # Slim images may exclude the copyright files, which go into the result.
 RUN echo 'path-include /usr/share/doc/*/copyright' >/etc/dpkg/dpkg.cfg.d/zz-copyright \
+    && deploy/toolchain /opt/toolchain \
     && deploy/setup deploy/image-packages.txt
 COPY . .
 # profile-guided compiles the server twice, and runs it on loopback in between. release compiles it once.

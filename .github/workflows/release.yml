@@ -43,11 +43,12 @@ jobs:
         include:
           - {name: debian12, debian: "12", arguments: --revision 1+deb12 --sources deb tarball}
           - {name: debian13, debian: "13", arguments: --revision 1+deb13 deb}
-          - {name: arm64, debian: "13", arguments: --arm64 --sources tarball}
+          - {name: arm64, debian: "13", runner: ubuntu-24.04-arm, arguments: --sources tarball}
     uses: ./.github/workflows/script.yml
     with:
       run: deploy/package --maintainer "$MAINTAINER" ${{ matrix.arguments }}
       debian: ${{ matrix.debian }}
+      runner: ${{ matrix.runner || 'ubuntu-24.04' }}
       artifact: ${{ matrix.name }}
 
   # Uses the runner's Docker and Helm. The Dockerfile compiles in a Debian container.

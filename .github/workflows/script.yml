@@ -12,6 +12,10 @@ on:
         description: The Debian release
         type: string
         default: "12"
+      runner:
+        description: The kind of hosted machine
+        type: string
+        default: ubuntu-24.04
       artifact:
         description: If set, build/packages is kept under this name
         type: string
@@ -22,7 +26,7 @@ permissions:
 
 jobs:
   run:
-    runs-on: ubuntu-24.04
+    runs-on: ${{ inputs.runner }}
     container:
       image: debian:${{ inputs.debian }}
       # The tests create network namespaces, mounts and chroots, and need an init that reaps the processes they kill.
@@ -43,6 +47,19 @@ jobs:
           # The upgrade tests build earlier releases from the history.
           fetch-depth: 0
           persist-credentials: false
+      - uses: mamba-org/setup-micromamba@v3
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
+          generate-run-shell: false
+      - run: deploy/toolchain /opt/toolchain
+      - uses: actions/setup-node@v7
+        with:
+          node-version: 26
+      - uses: actions/setup-go@v7
+        with:
+          go-version: "1.27"
+          cache: false
       # A key is never overwritten, so each run saves its own and restores the newest one.
       - uses: actions/cache@v6
         with:

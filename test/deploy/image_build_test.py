@@ -3,7 +3,7 @@
 Usage: image_build_test.py OUT TROUPE TROUPECTL FromPrograms|FromSource
 
 FromPrograms builds the last stage from the given programs. FromSource builds both stages, on a base image made with
-debootstrap; TROUPE_BUILDAH_FLAGS adds flags to `buildah build`, for example to mount a compiler cache.
+debootstrap and with this machine's micromamba; TROUPE_BUILDAH_FLAGS adds flags to `buildah build`, such as a mount.
 Both leave the image's file system in OUT/rootfs and its configuration in OUT/config.json, for the tests that run it.
 """
 
@@ -60,9 +60,11 @@ class FromPrograms(ImageBuild):
         self.assertEqual(self.inspect()["Docker"]["config"]["User"], "0:0")
 
 
+@unittest.skipUnless(shutil.which("micromamba"), "needs micromamba, to install the toolchain")
 class FromSource(ImageBuild):
     def make_base_image(self, name):
         base = chroot.Chroot.create(OUT / "base")
+        base.copy_site_settings()
         container = self.buildah("from", "scratch")
         self.buildah("copy", container, base.root, "/")
         self.buildah("config", "--env", f"PATH={chroot.PATH}", container)
@@ -72,7 +74,10 @@ class FromSource(ImageBuild):
     def test_both_stages_make_a_small_image(self):
         if "localhost/base" not in self.buildah("images", "--format={{.Name}}").split():
             self.make_base_image("localhost/base")
+        (OUT / "micromamba/bin").mkdir(parents=True, exist_ok=True)
+        shutil.copy(shutil.which("micromamba"), OUT / "micromamba/bin")
         print(self.buildah.build(IMAGE, "--build-arg=BASE_IMAGE=localhost/base",
+                                 f"--build-context=mambaorg/micromamba:2={OUT}/micromamba",
                                  *shlex.split(os.environ.get("TROUPE_BUILDAH_FLAGS", ""))))
         self.check_and_export()
 
@@ -81,4 +86,4 @@ if __name__ == "__main__":
     OUT, TROUPE, TROUPECTL = (pathlib.Path(sys.argv.pop(1)).resolve() for _ in range(3))
     chroot.require("buildah", "busybox")
     OUT.mkdir(parents=True, exist_ok=True)
-    unittest.main()
+    unittest.main(verbosity=2)

@@ -147,8 +147,11 @@ class EtcdNames(InChroot):
 
 class Development(InChroot):
     def test_project_builds_with_only_the_dependencies_and_a_toolchain(self):
+        if not shutil.which("micromamba"):
+            self.skipTest("needs micromamba, to install the toolchain")
         self.install("libtroupe-dev")
-        self.system.install("cmake", "g++", "make")
+        self.system.install("make")
+        self.system.install_toolchain()
         shutil.copytree(ROOT / "apps/examples", self.system.path("/tmp/examples"))
         self.client("cmake", "-S", "/tmp/examples", "-B", "/tmp/build")
         self.client("cmake", "--build", "/tmp/build", "--target", "three_node_cluster")
@@ -157,5 +160,5 @@ class Development(InChroot):
 
 if __name__ == "__main__":
     ROOT, BUILD = (pathlib.Path(sys.argv.pop(1)).resolve() for _ in range(2))
-    require("dpkg-shlibdeps", "file", "lintian")
-    unittest.main()
+    require("dpkg-shlibdeps", "file", "lintian", "patchelf")
+    unittest.main(verbosity=2)

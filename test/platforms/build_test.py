@@ -27,7 +27,7 @@ PREPARATIONS = {
 
 
 def main(trees, name):
-    chroot.require("git")
+    chroot.require("git", "micromamba")
     tree = BuildTree(trees, name)
     tree.prepare()
     tree.run(f"rm -rf default.troupe; {PREPARATIONS[name]}")

@@ -10,13 +10,13 @@ import chroot
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 CLONE = "/home/builder/troupe"
-SUITES = {"debian13": "trixie", "arm64": "trixie", "clang": "trixie", "sid": "sid"}
+SUITES = {"debian13": "trixie", "arm64": "sid", "clang": "trixie", "sid": "sid"}
+# Only sid has a cross compiler of GCC 16.
+PACKAGES = {"arm64": ["g++-aarch64-linux-gnu"]}
 # What a login has, beside the /proc that Chroot.command mounts.
 MOUNTS = ("mount -t devpts -o ptmxmode=666 devpts /dev/pts; mount -t tmpfs tmpfs /dev/shm; "
           "mount -t sysfs -r sysfs /sys; mount --mkdir -t tmpfs tmpfs /dev/net; "
           "mknod -m 666 /dev/net/tun c 10 200")
-# This machine's own certificate authorities and mirrors, which pip and npm need behind a proxy.
-SITE_SETTINGS = ("usr/local/share/ca-certificates/*.crt", "etc/pip.conf")
 
 
 class BuildTree:
@@ -34,12 +34,12 @@ class BuildTree:
             root.parent.mkdir(parents=True, exist_ok=True)
             with tempfile.TemporaryDirectory(dir=root.parent) as staging:
                 system = chroot.Chroot.create(f"{staging}/root", SUITES[self.name])
-                system.install("sudo")
+                system.install("sudo", *PACKAGES.get(self.name, ()))
+                system.install_toolchain()
                 system.run("useradd", "--create-home", "builder")
                 system.write("/etc/sudoers.d/builder", "builder ALL=(ALL) NOPASSWD: ALL\n")
                 system.root.rename(root)
-        for path in (path for pattern in SITE_SETTINGS for path in pathlib.Path("/").glob(pattern)):
-            self.system.write(path, path.read_text())
+        self.system.copy_site_settings()
         self._copy_sources()
         self.system.run("chown", "-R", "builder:", CLONE)
 

@@ -17,6 +17,9 @@ from server_process import DIE_WITH_PARENT
 
 SKIPPED = 77  # ctest: SKIP_RETURN_CODE
 SUITE = "bookworm"
+TOOLCHAIN = pathlib.Path(__file__).resolve().parents[2] / "deploy/toolchain"
+# This machine's own certificate authorities and mirrors, which package managers need behind a proxy.
+SITE_SETTINGS = ("usr/local/share/ca-certificates/*.crt", "etc/pip.conf")
 PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
 
@@ -144,6 +147,17 @@ class Chroot:
         """Installs packages, or .deb files inside the chroot, with their dependencies but not their recommendations."""
         self.run("apt-get", "update", "-o", "Acquire::Languages=none", online=True)
         return self.run("apt-get", "install", "-y", "--no-install-recommends", *packages, online=True)
+
+    def copy_site_settings(self):
+        for path in (path for pattern in SITE_SETTINGS for path in pathlib.Path("/").glob(pattern)):
+            self.write(path, path.read_text())
+
+    def install_toolchain(self):
+        """Installs the compiler, CMake and Python that Troupe needs. Needs micromamba on this machine."""
+        self.copy_site_settings()
+        for program in (shutil.which("micromamba"), TOOLCHAIN):
+            shutil.copy(program, self.path("/usr/local/sbin"))
+        self.run("sh", "-ec", "toolchain /opt/toolchain; rm /usr/local/sbin/micromamba", online=True)
 
 
 def terminate(process):
