@@ -44,6 +44,11 @@ set(shared_trouble SCRIPT shared_trouble_test.py ARGUMENTS $<TARGET_FILE:troupe>
 troupe_python_test(faults_shared_trouble ${shared_trouble} Quick WAITS COST 50)
 troupe_python_test(faults_slowest_disks ${shared_trouble} SlowestDisks LABELS long WAITS TIMEOUT 1800)
 
+set(neighbours SCRIPT availability_judge
+  ARGUMENTS --family neighbours --troupe $<TARGET_FILE:troupe> --etcd ${ETCD_PROGRAM})
+troupe_python_test(faults_neighbours ${neighbours} 1 10 COST 20)
+troupe_python_test(faults_neighbours_long ${neighbours} 1 100 LABELS long TIMEOUT 1800)
+
 set(pair SCRIPT pair_test.py ARGUMENTS
   $<TARGET_FILE:troupe> $<TARGET_FILE:troupectl> $<TARGET_FILE:check_history> $<TARGET_FILE:unsynced>)
 troupe_python_test(faults_pair ${pair} sample stale_member COST 15)
