@@ -1,14 +1,15 @@
 include(support/PythonTest.cmake)
 
 # Warnings in test code are errors with the compiler that CI has. A newer one may warn about correct code.
-if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 13)
+if(CMAKE_CXX_COMPILER_ID STREQUAL GNU AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 17)
   list(APPEND TROUPE_WARNINGS -Werror)
 endif()
 
 # gRPC C++ is an independent check of Troupe's server and client, which do not use it.
 # This macro matters only on Windows, and would invalidate the precompiled headers.
 list(REMOVE_ITEM troupe_grpc++_CFLAGS_OTHER -DNOMINMAX)
-set_property(TARGET PkgConfig::troupe_grpc++ PROPERTY INTERFACE_COMPILE_OPTIONS ${troupe_grpc++_CFLAGS_OTHER})
+# Debian's Abseil includes <ciso646>, which has a #warning.
+set_property(TARGET PkgConfig::troupe_grpc++ PROPERTY INTERFACE_COMPILE_OPTIONS ${troupe_grpc++_CFLAGS_OTHER} -Wno-cpp)
 
 # The tests that `test/run` runs without arguments: the unit tests of the core, and one process test for each feature of
 # troupe and troupectl. They may need only the packages of packages.txt and the programs in their arguments, and neither

@@ -129,7 +129,7 @@ bool sim_witness::roll_back(const fault& what, const record_filter& qualifies) {
 void sim_witness::rewrite(const fault& what) {
   if (history_.empty())
     return;
-  const auto& old = history_.rbegin()[what.amount % std::ssize(history_)];
+  const auto old = history_.rbegin()[what.amount % std::ssize(history_)];
   // After a restore, the version could match by chance.
   if (old.is_bound() && (old.created != key_.created || old.generation != key_.version + 1))
     put(encode(old));
