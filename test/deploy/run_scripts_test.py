@@ -129,6 +129,7 @@ class CiRun(InMockTree):
     def outcome(self, first, rest):
         """Returns the exit status and the last line. Each part is "run" (a test passes), "fail" or "unbuilt"."""
         self.install(".ci/run", (ROOT / ".ci/run").read_text())
+        self.install("test/python", f'exec "{sys.executable}" -B "$@"')
         self.install("test/run", f"""[ $# = 0 ] && status={first} || status={rest}
             [ $status = unbuilt ] || echo "<a><testcase name='t' time='1' status='$status'/></a>" \\
                 >{self.tree}/results${{1:+-$1}}.xml
