@@ -108,7 +108,7 @@ def write_pages(program: Path, version: str, directory: Path, emulator: list[str
     pages[program.name] = page([program.name], overview, version, list(pages))
     directory.mkdir(parents=True, exist_ok=True)
     for name, source in pages.items():
-        (directory / f"{name}.1.gz").write_bytes(gzip.compress(source.encode(), mtime=0))
+        (directory / f"{name}.1.gz").write_bytes(gzip.compress(source.encode(), compresslevel=9, mtime=0))
 
 
 if __name__ == "__main__":
