@@ -11,10 +11,12 @@ from auth_client import Caller
 from deadlines import PATIENCE_SECONDS
 from etcd_api import Client
 from google.protobuf.json_format import MessageToDict
-from server_process import ServerFailed
+from server_process import Server, ServerFailed
+from witness_state import WITNESS_KEY
 
 FIXTURES = pathlib.Path(__file__).resolve().parent / "fixtures"
 ALL_KEYS = {"key": b"\0", "range_end": b"\0"}
+QUOTA_AND_AUTHOR_LEVEL = 8
 QUICK_ELECTION = ["--heartbeat-interval=20", "--election-timeout=200"]
 
 
@@ -104,6 +106,30 @@ def read_secured_contents(api, server):
     """`read_contents` as root, and the users and roles."""
     with Connection(api, server, "root") as store, Caller(server) as anonymous:
         return {**read_contents(store), "accounts": anonymous.login("root").accounts()}
+
+
+def read_release_contents(api, server, level):
+    """`read_secured_contents`, and the quotas and authors that a feature level has."""
+    contents = read_secured_contents(api, server)
+    if level >= QUOTA_AND_AUTHOR_LEVEL:
+        with Caller(server) as anonymous:
+            root = anonymous.login("root")
+            contents["quotas"] = [MessageToDict(each) for each in root.call("Keys/ListQuotas").quotas]
+            contents["authors"] = [MessageToDict(each) for each in root.call("Keys/Log", range_end=b"\0").entries]
+    return contents
+
+
+def pair_with_witness(command, directory, arguments=()):
+    """Returns two members and their witness, not started. The members store their peer ports, so those are fixed."""
+    servers = [Server(command, directory / name, arguments) for name in ("m1", "m2", "witness")]
+    *members, witness = servers
+    for port, server in enumerate(servers, 12380):
+        server.name, server.peer_address = server.directory.name, f"127.0.0.1:{port}"
+        server.data_dir = "data"  # relative, to keep local paths out of the files
+    for member in members:
+        member.initial_cluster = ",".join(f"{each.name}={each.peer_url}" for each in members)
+        member.arguments.append(f"--witness={witness.url}{WITNESS_KEY}")
+    return servers
 
 
 def restore(troupectl, backup, server):

@@ -16,11 +16,24 @@ import sys
 import tempfile
 import unittest
 
-from contents import FIXTURES, QUICK_ELECTION, Connection, read_contents, read_secured_contents, restore
+from contents import (
+    FIXTURES,
+    QUICK_ELECTION,
+    QUOTA_AND_AUTHOR_LEVEL,
+    Connection,
+    pair_with_witness,
+    read_contents,
+    read_release_contents,
+    read_secured_contents,
+    restore,
+)
 
 from auth_client import API, DENIED, LOGIN_FAILED, NO_USER, OK, Caller, password_of
-from server_process import Server
+from etcd_api import supported_feature_level
+from server_process import Cluster, Server, wait_until
+from witness_state import await_witness
 
+PAIR_RELEASES = "0.4", "0.5", "0.6"
 FLAGS = [
     *QUICK_ELECTION,
     "--feature-gates=InitialCorruptCheck=true",
@@ -114,6 +127,39 @@ class OldData(unittest.TestCase):
         self.unpack("auth_backup")
         restore(PROGRAMS.troupectl, self.server.directory / "backup.db", self.server)
         self.check_with_auth()
+
+    def check_release(self, server, name):
+        level = self.expected["level"]
+        wait_until(lambda: server.metric("troupe_cluster_feature_level") == supported_feature_level(), "the new level")
+        self.assertEqual(read_release_contents(API, server, level), self.expected[name])
+        if level >= QUOTA_AND_AUTHOR_LEVEL:
+            with Caller(server) as anonymous:
+                self.assertIn("space exceeded", anonymous.login("root").status("KV/Put", key=b"limited/a/2"))
+
+    def test_opens_a_killed_pair_and_its_witness(self):
+        for release in PAIR_RELEASES:
+            with self.subTest(release):
+                self.unpack(f"pair_{release}")
+                holder, stale, witness = pair_with_witness(PROGRAMS.troupe, self.server.directory / "pair", FLAGS[2:])
+                self.addCleanup(stale.kill)
+                with witness:
+                    stale.start()
+                    await_witness([stale], "held_by_peer")
+                    stale.kill()
+                    for _ in range(2):
+                        with Cluster([holder, stale]) as members:
+                            await_witness(members, "ready")
+                            self.check_release(holder, "killed")
+                            with Connection(API, stale, "root") as store:
+                                self.assertEqual(read_contents(store)["hashes"], self.expected["killed"]["hashes"])
+
+    def test_restores_the_backup_of_a_pair(self):
+        for release in PAIR_RELEASES:
+            with self.subTest(release):
+                self.unpack(f"pair_{release}")
+                restore(PROGRAMS.troupectl, self.server.directory / "pair/backup.db", self.server)
+                with self.server:
+                    self.check_release(self.server, "restored")
 
 
 if __name__ == "__main__":

@@ -16,7 +16,7 @@ sys.path.insert(1, str(ROOT / "test/faults"))
 import namespaces
 
 # The highest feature level of each release.
-FEATURE_LEVELS = {"6dc6fa1": 0, "b4b2afb": 3, "a849d676": 4, "9f5564c5": 6, "1493b2a5": 8}
+FEATURE_LEVELS = {"6dc6fa1": 0, "b4b2afb": 3, "a849d676": 4, "9f5564c5": 6, "1493b2a5": 8, "e4f31676": 9}
 PROGRAMS = ("troupe", "troupectl")
 
 

@@ -53,7 +53,7 @@ def version_of(program):
 class RollingUpgrade:
     """A scenario for FaultRun."""
 
-    faults = 22  # restarts, kills and leader transfers; each may cost terms
+    faults = 23  # restarts, kills and leader transfers; each may cost terms
 
     def __init__(self, old, old_level, new, new_troupectl):
         self.old_level = old_level
@@ -77,6 +77,7 @@ class RollingUpgrade:
         self.stage("a new leader, after its snapshot to an old follower")
         bootstrap_id = self.common_bootstrap_id()  # needs no feature level, and outlasts the rollback
 
+        self.cleanup_job_does_no_harm(first)
         self.restart(first, self.old)
         self.move_leader(first)
         self.stage("rolled back")
@@ -94,6 +95,7 @@ class RollingUpgrade:
         if self.old_level < NEW_LEVEL:
             self.old_release_refuses_data(last, signal.SIGKILL)
         self.stage("all new")
+        self.wait(lambda: not self.log_files(), "the segments to be renamed")
         self.only_new_changes_have_authors(old_revision)
         run.must(self.common_bootstrap_id() == bootstrap_id, "the bootstrap id changed")
         if self.old_level == NEW_LEVEL:
@@ -151,6 +153,18 @@ class RollingUpgrade:
         if self.old_level > 0:  # the first release does not report its status to its peers
             for name in self.cluster.names:
                 self.status_reports_versions(name, degraded)
+
+    def log_files(self, names=None):
+        return [path for name in names or self.cluster.names for path in self.cluster[name].data_dir.rglob("*.log")]
+
+    def cleanup_job_does_no_harm(self, name):
+        """Until the level rises, segments keep the name that the previous release reads."""
+        removed = self.log_files([name])
+        for path in removed:
+            path.unlink(missing_ok=True)
+        newest = max(path for path in removed if path.parent.name == "log")
+        self.wait(newest.exists, "the segment to be written again")
+        self.restart(name, self.new, stop=signal.SIGKILL)
 
     def nothing_is_applied_twice(self):
         """Every put of the load has a value of its own, except those that attach a key to a lease."""
@@ -221,7 +235,7 @@ class RollingUpgrade:
         running = [member for member in self.cluster.members.values() if member.running]
         leader = self.cluster.leader()
         filler = self.api.TxnRequest(failure=[{"request_put": {"key": b"filler", "value": bytes(1 << 20)}}])
-        needed = [max((member.data_dir / "log").glob("*.log")) for member in running]
+        needed = [max((member.data_dir / "log").glob("0*")) for member in running]
 
         def released():
             for _ in range(FILLER_MIB):
