@@ -41,6 +41,12 @@ if(TROUPE_PROFILE)
   add_link_options(${flags})
 endif()
 
+# To spawn a function without arguments, CAF 0.17 dereferences a null pointer to an empty tuple. The assertions that
+# libstdc++ enables in unoptimized code would abort there. Programs that link Troupe get the macro too.
+if(NOT PROJECT_IS_TOP_LEVEL OR NOT CMAKE_CXX_FLAGS MATCHES "-O[1-3]")
+  add_compile_definitions(_GLIBCXX_NO_ASSERTIONS)
+endif()
+
 # Everything that shares a precompiled header is compiled alike.
 add_compile_options(-fpch-preprocess -pthread)
 
