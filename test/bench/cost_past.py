@@ -41,7 +41,7 @@ class Group:
     deleted_by: str  # range, key, queue (each soon after its put) or revoke
 
     @classmethod
-    def draw(cls, rng: random.Random, number: int, share: float) -> "Group":
+    def draw(cls, rng: random.Random, number: int, share: float) -> Group:
         """`share`: the part of MAX_PUTS and MAX_BYTES that the group may use."""
         padding, value_bytes = rng.choice([0, 0, 0, 200, 4000]), rng.choice([0, 16, 256, 256, 1000, 4096, 30_000])
         most = min(MAX_PUTS, MAX_BYTES // (32 + padding + value_bytes)) * share
@@ -58,7 +58,7 @@ class Group:
             per_revision = max(10, per_revision)
         return cls(number, keys, versions, padding, value_bytes, per_revision, leases, deleted, way)
 
-    def shrunk(self, factor: float) -> "Group":
+    def shrunk(self, factor: float) -> Group:
         """Divides the larger of the numbers of keys and versions."""
         if self.versions > self.keys:
             return dataclasses.replace(self, versions=math.ceil(self.versions / factor))
@@ -102,14 +102,14 @@ class Past:
     last_step: str  # none, restart (which also flushes) or defragment
 
     @classmethod
-    def draw(cls, rng: random.Random) -> "Past":
+    def draw(cls, rng: random.Random) -> Past:
         count = rng.choice([1, 1, 2, 3])
         groups = tuple(Group.draw(rng, number, 1 / count) for number in range(count))
         users = rng.choice([0, 0, 1, 1, log_uniform(rng, 10, MAX_USERS)])
         last_step = rng.choice(["none", "none", "restart", "restart", "defragment"])
         return cls(groups, users, rng.choice([1, users]), rng.choice([0, 0, 0, 50, 100]), last_step)
 
-    def shrunk(self, factor: float) -> "Past":
+    def shrunk(self, factor: float) -> Past:
         groups = tuple(group.shrunk(factor) for group in self.groups)
         users, roles = (math.ceil(count / factor) for count in (self.users, self.roles))
         return dataclasses.replace(self, groups=groups, users=users, roles=roles)

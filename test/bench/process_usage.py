@@ -21,7 +21,7 @@ class Usage(NamedTuple):
     peak_rss_bytes: int
     threads: int
 
-    def since(self, earlier: "Usage") -> "Usage":
+    def since(self, earlier: Usage) -> Usage:
         """Returns the growth of the counters. The peak RSS stays that of the whole lifetime."""
         # Sampling makes each thread sleep twice in the interval: after the first SIGCONT and at the second SIGSTOP.
         sampling = earlier.threads + self.threads

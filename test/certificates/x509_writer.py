@@ -106,7 +106,7 @@ def private_key(kind, _owner):
 class Certificate:
     subject: bytes
     owner: str  # certificates with the same owner and key type share their key
-    issuer: "Certificate | None" = None  # None: self-signed
+    issuer: Certificate | None = None  # None: self-signed
     # DER by the names in EXTENSIONS. Both key identifiers are added unless they are None here.
     extensions: dict = field(default_factory=dict)
     key_type: str = "SECP256R1"

@@ -107,9 +107,9 @@ class DamageCase(unittest.TestCase):
         for member in members:
             self.do(member, "Maintenance/Defragment", API.DefragmentRequest())
 
-    def read(self, member, key, timeout=2):
+    def read(self, member, key, timeout=2, serializable=False):
         """Returns whether the member serves the key. Fails the test if it serves another value than was written."""
-        answer = self.call(member, "KV/Range", API.RangeRequest(key=key.encode()), timeout)
+        answer = self.call(member, "KV/Range", API.RangeRequest(key=key.encode(), serializable=serializable), timeout)
         if answer.ok:
             values = [kv.value for kv in API.RangeResponse.FromString(answer.payload).kvs]
             expected = [] if self.written[key] is None else [self.written[key]]

@@ -9,6 +9,7 @@ import shutil
 
 import grpc
 from damage_case import API, BLOCK, PATIENCE_SECONDS, DamageCase, ctl, flip, flip_in, logged, main, wait_until
+from server_process import Cluster
 
 
 class LoneMember(DamageCase):
@@ -74,7 +75,10 @@ class LoneMember(DamageCase):
         self.assertIn("nothing was written", self.call(member, "KV/Put", put).text)
         self.put(member, "last")
         self.assertTrue(blob.exists())
-        self.expect_all_keys([self.joiner("learner", self.members)])
+        learner = self.joiner("learner", self.members)
+        learner.wait_ready()
+        Cluster([member, learner]).settle()
+        self.assertTrue(all(self.read(learner, key, PATIENCE_SECONDS, serializable=True) for key in self.written))
 
     def test_a_physical_compaction_reports_a_damaged_table(self):
         for _ in range(3):
@@ -84,7 +88,8 @@ class LoneMember(DamageCase):
         self.members.start()
         for _ in range(2):
             self.put(self.member, "zzz", 1000)
-        header = API.RangeResponse.FromString(self.call(self.member, "KV/Range", API.RangeRequest(key=b"zzz")).payload).header
+        answer = self.call(self.member, "KV/Range", API.RangeRequest(key=b"zzz"))
+        header = API.RangeResponse.FromString(answer.payload).header
         answer = self.call(self.member, "KV/Compact", API.CompactionRequest(revision=header.revision, physical=True))
         self.assertIn("corrupt", answer.text)
 

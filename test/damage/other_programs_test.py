@@ -107,17 +107,17 @@ class OtherPrograms(DamageCase):
 
     def test_foreign_files_stay_through_starts_and_a_snapshot_transfer(self):
         members = founding(1, TROUPE, self.home)
-        learner_dir = self.home / "learner/data"
-        for directory in members[0].data_dir, learner_dir:
+        joiner_dir = self.home / "m2/data"
+        for directory in members[0].data_dir, joiner_dir:
             plant(directory, FOREIGN)
         self.enterContext(members)
         self.put(members[0], "before")
         self.flush(members)
         # Otherwise the leader has all entries in memory.
         self.expect_survival(members)
-        learner = self.joiner("learner", members)
-        self.await_log(learner, REPLACED)
-        members.append(learner)
+        joiner = self.joiner("m2", members, is_learner=False)
+        self.await_log(joiner, REPLACED)
+        members.append(joiner)
         self.expect_survival(members)
         for member in members:
             self.expect_kept(member.data_dir, FOREIGN)

@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Tests of the fault tests on a right server, etcd: it passes, and whatever is planted is found.
 
 Usage: faults_self_test.py --checker build/test/faults/check_history

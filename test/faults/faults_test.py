@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Faults on a cluster of real processes, and a judge of what its clients were told.
 
 Usage:

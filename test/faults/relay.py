@@ -1,4 +1,4 @@
-#!/usr/bin/python3
+#!/usr/bin/env python3
 """Carries frames between two TAP devices, late and not all of them.
 
 Usage: relay.py DEVICE OTHER     makes both; ends with its input

@@ -292,7 +292,7 @@ def _tree(value):
     return {
         field.name: (
             [_tree(item) for item in content]
-            if field.label == field.LABEL_REPEATED
+            if field.is_repeated
             else _tree(content)
         )
         for field, content in value.ListFields()

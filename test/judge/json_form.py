@@ -26,7 +26,7 @@ class JsonForm:
         tree = {}
         for field, value in message.ListFields():
             name = field.json_name if camel else field.name
-            if field.label == field.LABEL_REPEATED:
+            if field.is_repeated:
                 tree[name] = [self._value(field, item, spelling) for item in value]
             else:
                 tree[name] = self._value(field, value, spelling)
@@ -57,7 +57,7 @@ def spoil(random, message_type, tree):
     field = random.choice(list(message_type.DESCRIPTOR.fields))
     name = field.name
     number = field.cpp_type in (field.CPPTYPE_INT64, field.CPPTYPE_UINT64)
-    if field.label == field.LABEL_REPEATED:
+    if field.is_repeated:
         wrong = [{"a": 1}, "x", 5, True]
     elif field.message_type is not None:
         wrong = ["x", 5, True, []]

@@ -48,7 +48,7 @@ def _replace_ids(message, ids):
         return
     for field, value in message.ListFields():
         if field.message_type is not None:
-            for inner in value if field.label == field.LABEL_REPEATED else [value]:
+            for inner in value if field.is_repeated else [value]:
                 _replace_ids(inner, ids)
         elif field.name in ID_FIELDS and value in ids:
             setattr(message, field.name, ids[value])

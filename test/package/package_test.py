@@ -206,7 +206,7 @@ class Subdirectory(Project):
                          "/apps/", "gtest"):
             self.assertNotIn(unwanted, commands.replace(str(ROOT), ""))
         own = next(line for line in commands.splitlines() if "-o uses_troupe/CMakeFiles/troupe_user" in line)
-        self.assertRegex(own, r"-std=\w+\+\+20")
+        self.assertRegex(own, r"-std=\w+\+\+23")
         self.assertNotRegex(own, r" -w | -fpch| -fPIC")
 
         self.assertFalse((self.build / "compile_commands.json").exists())

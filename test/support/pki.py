@@ -102,7 +102,7 @@ class Identity:
 class Authority:
     """A CA with its files in `directory`. With a `parent` it is an intermediate CA. Not thread-safe."""
 
-    def __init__(self, directory: Path, parent: "Authority | None" = None, lifetime: timedelta = LIFETIME) -> None:
+    def __init__(self, directory: Path, parent: Authority | None = None, lifetime: timedelta = LIFETIME) -> None:
         self.directory = directory = directory.absolute()
         directory.mkdir(parents=True)
         self.certificate = directory / "ca.pem"

@@ -296,16 +296,13 @@ TEST_F(maintenance_test, who_disarms_a_full_store_gets_some_room) {
   EXPECT_TRUE(full()) << "once it was small the quota counts again";
 }
 
-TEST_F(maintenance_test, quota_alarm_of_another_member_counts_here) {
+TEST_F(maintenance_test, leader_clears_the_quota_alarm_of_a_former_member) {
   record::QuotaAlarm theirs;
   theirs.set_member_id(9);
   theirs.set_full(true);
   run(command_kind::quota_alarm, theirs.SerializeAsString());
   EXPECT_TRUE(full());
   grow_to(0);
-  EXPECT_TRUE(full()) << "its own affair";
-  theirs.set_full(false);
-  run(command_kind::quota_alarm, theirs.SerializeAsString());
   EXPECT_FALSE(full());
 }
 

@@ -83,11 +83,10 @@ class Reflection(unittest.TestCase):
                     self.assertEqual(found["kvs"][0]["value"], "Yg==")
 
     def call(self, client, method, fields):
-        factory = message_factory.MessageFactory(method.input_type.file.pool)
-        request = json_format.ParseDict(fields, factory.GetPrototype(method.input_type)())
+        request = json_format.ParseDict(fields, message_factory.GetMessageClass(method.input_type)())
         answer = client.call(f"/{method.containing_service.full_name}/{method.name}", request.SerializeToString())
         self.assertTrue(answer.ok, answer)
-        return json_format.MessageToDict(factory.GetPrototype(method.output_type).FromString(answer.payload))
+        return json_format.MessageToDict(message_factory.GetMessageClass(method.output_type).FromString(answer.payload))
 
     def test_finds_methods_types_and_files(self):
         requests = [encode(SYMBOL, "etcdserverpb.KV.Put"), encode(SYMBOL, "mvccpb.Event.EventType"),

@@ -184,9 +184,11 @@ TEST_F(node_test, port_in_use_is_refused) {
   EXPECT_THROW(node::launch(other), launch_error);
 }
 
-TEST_F(node_test, data_of_another_program_is_refused) {
-  std::filesystem::create_directories(directory / "n1" / "log" / "nginx");
-  EXPECT_THROW(node::launch(config_of("n1")), launch_error);
+TEST_F(node_test, data_of_another_program_is_ignored_and_kept) {
+  const auto foreign = directory / "n1" / "log" / "nginx";
+  std::filesystem::create_directories(foreign);
+  EXPECT_NO_THROW(node::launch(config_of("n1")));
+  EXPECT_TRUE(std::filesystem::exists(foreign));
 }
 
 TEST_F(node_test, state_without_its_log_is_refused) {

@@ -110,7 +110,7 @@ class Etcd(Running):
         shutil.move(self.etcd_data(), theirs)
         self.assertRegex(self.refusal(server), "m1.etcd holds etcd's data.*troupectl migrate")
         self.assertFalse(own.exists())
-        ctl(TROUPECTL, [], "migrate", theirs, f"--data-dir={own}", "--name=m1",
+        ctl(TROUPECTL, [], "migrate", str(theirs), f"--data-dir={own}", "--name=m1",
             f"--initial-advertise-peer-urls={server.peer_url}", f"--initial-cluster=m1={server.peer_url}")
         self.start([server])
         self.assertNotEqual(etcdctl([server], "get", "", "--from-key"), "")

@@ -13,7 +13,6 @@ watch   watches `fixed` from revision 1, until the first event
 import itertools
 import shutil
 import subprocess
-import sys
 import threading
 from pathlib import Path
 from typing import NamedTuple
@@ -43,7 +42,7 @@ class Library(NamedTuple):
 
 def installed(troupe_driver):
     """The libraries that need no download. Debian's grpcio is older than gRPC 1.60."""
-    grpcio = [sys.executable, "-B", str(SOURCE / "python/driver.py")]
+    grpcio = ["/usr/bin/python3", "-B", str(SOURCE / "python/driver.py")]
     streams = ("renew", "list", "watch")
     return [Library("Troupe's C++ client", [troupe_driver], ("watch",)),
             Library("Debian's grpcio", grpcio, streams),
