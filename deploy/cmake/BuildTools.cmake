@@ -41,11 +41,15 @@ if(TROUPE_PROFILE)
   add_link_options(${flags})
 endif()
 
-# To spawn a function without arguments, CAF 0.17 dereferences a null pointer to an empty tuple. The assertions that
-# libstdc++ enables in unoptimized code would abort there. Programs that link Troupe get the macro too.
-if(NOT PROJECT_IS_TOP_LEVEL OR NOT CMAKE_CXX_FLAGS MATCHES "-O[1-3]")
-  add_compile_definitions(_GLIBCXX_NO_ASSERTIONS)
-endif()
+# Programs that link Troupe get these too, because they share the instances of templates with it.
+set(TROUPE_LIBSTDCXX_MACROS
+  # A libstdc++ that was built for an old glibc, such as conda-forge's, times condition variables by the wall clock. A
+  # step of that clock would stall Raft's timers.
+  _GLIBCXX_USE_PTHREAD_COND_CLOCKWAIT=1
+  # To spawn a function without arguments, CAF 0.17 dereferences a null pointer to an empty tuple. Unoptimized code
+  # would abort there.
+  _GLIBCXX_NO_ASSERTIONS)
+add_compile_definitions(${TROUPE_LIBSTDCXX_MACROS})
 
 # Everything that shares a precompiled header is compiled alike.
 add_compile_options(-fpch-preprocess -pthread)

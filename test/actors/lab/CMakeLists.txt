@@ -1,8 +1,5 @@
 troupe_test(lab_test SWEEPS ACTORS SOURCES *_test.cpp LINKS troupe_lab COST 60
   RELEASE_CASES lab_mesh.finds_a_r*:lab_mesh.finds_a_guard*:lab_mesh.finds_a_write*:lab_mesh.an_overloaded*)
-# It spawns functions without arguments, as users' programs do; see deploy/cmake/BuildTools.cmake.
-target_compile_definitions(lab_test PRIVATE _GLIBCXX_NO_ASSERTIONS)
-set_target_properties(lab_test PROPERTIES DISABLE_PRECOMPILE_HEADERS ON)
 if(TROUPE_SANITIZE MATCHES undefined)
   # For a spawn without arguments, CAF binds a reference to a null pointer to an empty tuple.
   set_source_files_properties(core/node_life_test.cpp network/serve_test.cpp PROPERTIES
