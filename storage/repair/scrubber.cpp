@@ -53,7 +53,7 @@ void scrubber::plan(std::int64_t now) {
     progress_.position.clear();
     start_pass(now);
     bytes_per_step_ = max_bytes_per_step;
-    check_first([&](const std::string& path) { return error.find(path) != std::string::npos; });
+    check_first([&](const std::string& path) { return error.contains(path); });
   }
   const bool is_due =
     !progress_.position.empty() || now >= progress_.started + period_ || now < progress_.started;

@@ -140,7 +140,7 @@ class OldData(unittest.TestCase):
         for release in PAIR_RELEASES:
             with self.subTest(release):
                 self.unpack(f"pair_{release}")
-                holder, stale, witness = pair_with_witness(PROGRAMS.troupe, self.server.directory / "pair", FLAGS[2:])
+                holder, stale, witness = pair_with_witness(PROGRAMS.troupe, self.server.directory / "pair")
                 self.addCleanup(stale.kill)
                 with witness:
                     stale.start()

@@ -99,7 +99,7 @@ void member_scrub::take_read_failure(std::int64_t now) {
     log::error("failed to read the store; verifying its files", {{"error", *error}});
   }
   // An I/O error may be transient, so it counts only if the scrub meets it too.
-  if (!unlocated_since_ && error->find("Corruption: ") != std::string::npos)
+  if (!unlocated_since_ && error->contains("Corruption: "))
     unlocated_since_ = now;
   scrubber_.request_pass(std::move(*error));
 }

@@ -87,7 +87,7 @@ void copy_metrics(const std::string& page, troupepb::MemberStatus& member) {
     const auto value = metric_value(page, name).value_or(0) * scale;
     return value > -1e18 && value < 1e18 ? static_cast<std::int64_t>(value) : 0;
   };
-  if (page.find("\ntroupe_") != std::string::npos)
+  if (page.contains("\ntroupe_"))
     member.set_version(diagnostics::older_troupe);
   if (const auto quota = number("etcd_server_quota_backend_bytes"))
     member.set_quota_bytes(quota);
@@ -158,7 +158,7 @@ troupepb::ClusterStatus status_from_members(client& server) {
   }
   // Unlike the Alarm RPC, this needs no quorum.
   for (const auto& error : serving.status.errors())
-    if (error.find("alarm:") != std::string::npos)
+    if (error.contains("alarm:"))
       google::protobuf::TextFormat::ParseFromString(error, cluster.add_alarms());
   diagnostics::assess(cluster);
   return cluster;

@@ -29,7 +29,7 @@ class Etcd(Running):
     def etcd_data(self, *arguments):
         server = self.etcd(*arguments)
         etcdctl([server], "put", "k", "v")
-        server.kill()
+        server.stop()
         return server.data_dir
 
     def troupe(self, *arguments):
@@ -110,8 +110,7 @@ class Etcd(Running):
         shutil.move(self.etcd_data(), theirs)
         self.assertRegex(self.refusal(server), "m1.etcd holds etcd's data.*troupectl migrate")
         self.assertFalse(own.exists())
-        ctl(TROUPECTL, [], "migrate", str(theirs), f"--data-dir={own}", "--name=m1",
-            f"--initial-advertise-peer-urls={server.peer_url}", f"--initial-cluster=m1={server.peer_url}")
+        subprocess.run([TROUPECTL, "migrate", theirs, f"--data-dir={own}"], check=True, capture_output=True)
         self.start([server])
         self.assertNotEqual(etcdctl([server], "get", "", "--from-key"), "")
 
