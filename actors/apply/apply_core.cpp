@@ -129,7 +129,8 @@ store_batch apply_core::take_batch() {
   unflushed_bytes_ += bytes;
   unmeasured_bytes_ += bytes;
   batch.measure_size = unmeasured_bytes_ >= quota_check_bytes || (polls && size_may_have_changed());
-  batch.sample_times = compaction_.needs_history() && has_replayed_log();
+  // Only after a tick, which sets `now_`.
+  batch.sample_times = polls && compaction_.needs_history() && has_replayed_log();
   in_flight_->samples_times = batch.sample_times;
   return batch;
 }

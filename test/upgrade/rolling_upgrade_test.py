@@ -155,14 +155,14 @@ class RollingUpgrade:
                 self.status_reports_versions(name, degraded)
 
     def log_files(self, names=None):
-        return [path for name in names or self.cluster.names for path in self.cluster[name].data_dir.rglob("*.log")]
+        return [path for name in names or self.cluster.names for path in self.cluster[name].data_dir.glob("log/*.log")]
 
     def cleanup_job_does_no_harm(self, name):
         """Until the level rises, segments keep the name that the previous release reads."""
         removed = self.log_files([name])
         for path in removed:
             path.unlink(missing_ok=True)
-        newest = max(path for path in removed if path.parent.name == "log")
+        newest = max(removed)
         self.wait(newest.exists, "the segment to be written again")
         self.restart(name, self.new, stop=signal.SIGKILL)
 

@@ -18,7 +18,6 @@
 #include "actors/watch/history/history.hpp"
 #include "actors/watch/hub/watch_hub.hpp"
 #include "messages/feature_level.hpp"
-#include "messages/outdated.hpp"
 #include "messages/version.hpp"
 #include "storage/engine/rocksdb_engine.hpp"
 
@@ -337,7 +336,7 @@ std::function<void(const node_failed&)> disowner(storage::file_system& disk,
   return [&disk, directory](const node_failed& what) {
     try {
       if (what.error == errc::data_foreign)
-        mark_diverged(disk, directory, diverged_error{}.what());
+        mark_diverged(disk, directory, what.reason);
       else
         data_directory{disk, directory}.disown(what.reason);
     } catch (const storage::storage_error& failure) {

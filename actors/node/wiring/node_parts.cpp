@@ -228,7 +228,9 @@ void node::parts::start() {
   const auto identity = data.identity;
   std::set<std::string> peer_urls{std::from_range, config.advertise_peer_urls};
   peer_urls.insert_range(listed_peer_urls(config));
-  peer_urls.insert_range(in_force(data).members[identity.member].peer_urls);
+  // Only a first start needs to advertise them.
+  if (config.advertise_peer_urls == node_config{}.advertise_peer_urls)
+    peer_urls.insert_range(in_force(data).members[identity.member].peer_urls);
   own_id = identity.member;
   own_cluster = identity.cluster;
   metrics = metrics_of(config, data, counters);
@@ -252,8 +254,8 @@ void node::parts::start() {
         : ask_to_join(config, identity, peer_certificates, time).others;
   // A member that is out for good keeps away from the others.
   if (!data.quarantine || !data.quarantine->is_for_good())
-    network = open_peer_network(config, *files, data, peer_certificates, time, peer_counters,
-                                introduced, failures, attachments.link_filter, founded_with);
+    network = open_peer_network(config, data, peer_certificates, time, peer_counters, introduced,
+                                failures, attachments.link_filter, founded_with);
   core_surroundings around{
     .time = time, .metrics = metrics, .join = {}, .seams = {}, .transfer = make_state_transfer()};
   if (network) {

@@ -1,11 +1,9 @@
 #include "actors/node/wiring/peering.hpp"
 
-#include "actors/node/data/divergence_marker.hpp"
 #include "actors/node/data/seed.hpp"
 #include "actors/node/joining/rejoin_rules.hpp"
 #include "actors/node/wiring/core_settings.hpp"
 #include "actors/runtime/log/log.hpp"
-#include "storage/storage_error.hpp"
 
 #include <algorithm>
 #include <fmt/format.h>
@@ -20,10 +18,9 @@ namespace {
 /// Hears of refused hellos, on any thread.
 class refusals {
 public:
-  refusals(storage::file_system& files, const opened_data& data,
-           std::shared_ptr<failure_relay> ends, std::shared_ptr<peer::peer_counters> counters)
-      : files_(files), data_dir_(data.directory), ends_(std::move(ends)),
-        counters_(std::move(counters)) {
+  refusals(const opened_data& data, std::shared_ptr<failure_relay> ends,
+           std::shared_ptr<peer::peer_counters> counters)
+      : data_dir_(data.directory), ends_(std::move(ends)), counters_(std::move(counters)) {
     if (!data.identity.joined)
       for (const auto& [id, member] : in_force(data).members)
         if (!data.runs.contains(id))
@@ -38,8 +35,9 @@ public:
     // The first bootstrap has seen the other founders run. The second has never seen this one.
     if (reason == hello_refusal::other_bootstrap && absent_founders_.contains(peer)
         && !was_let_in(peer))
-      return stop_for_good(fmt::format("founder {} holds the data of an older bootstrap: {}; {}",
-                                       hex(peer), to_string(reason), advice));
+      return ends_->report(fmt::format("founder {} holds the data of an older bootstrap: {}; {}",
+                                       hex(peer), to_string(reason), advice),
+                           errc::data_foreign);
     if (reason != hello_refusal::removed && ends_member(reason)) {
       ends_->report(
         fmt::format("peer {} rejected this member: {}; {}", hex(peer), to_string(reason), advice),
@@ -53,15 +51,6 @@ public:
   }
 
 private:
-  void stop_for_good(const std::string& why) {
-    try {
-      mark_diverged(files_, data_dir_, why);
-    } catch (const storage::storage_error& failure) {
-      log::error("failed to mark the data directory", {{"error", failure.what()}});
-    }
-    ends_->report(why, errc::data_foreign);
-  }
-
   bool is_first(member_id peer, hello_refusal reason) {
     std::scoped_lock lock{mutex_};
     return told_.emplace(peer, reason).second;
@@ -72,7 +61,6 @@ private:
     return counters_->of(peer)->disconnects.value() > 0;
   }
 
-  storage::file_system& files_;
   std::string data_dir_;
   /// The members that had never run in this bootstrap when this founder started.
   std::set<member_id> absent_founders_;
@@ -153,7 +141,7 @@ std::string advice_on(hello_refusal reason, const std::string& data_dir) {
 }
 
 std::unique_ptr<peer::peer_network>
-open_peer_network(const node_config& config, storage::file_system& files, const opened_data& data,
+open_peer_network(const node_config& config, const opened_data& data,
                   std::shared_ptr<tls::tls_context> certificates, std::shared_ptr<const clock> time,
                   std::shared_ptr<peer::peer_counters> counters,
                   std::map<member_id, configured_member> introduced,
@@ -173,7 +161,7 @@ open_peer_network(const node_config& config, storage::file_system& files, const 
   result.status.founded_with = std::move(founded_with);
   result.filter = std::move(filter);
   result.counters = std::move(counters);
-  auto heard = std::make_shared<refusals>(files, data, std::move(ends), result.counters);
+  auto heard = std::make_shared<refusals>(data, std::move(ends), result.counters);
   result.refused = [heard](member_id peer, hello_refusal reason, bool by_peer) {
     heard->hear(peer, reason, by_peer);
   };

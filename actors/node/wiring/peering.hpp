@@ -26,7 +26,7 @@ std::string advice_on(hello_refusal reason, const std::string& data_dir);
 /// about another is logged once for each peer and reason.
 /// @throws std::system_error, as `peer::peer_network` does.
 std::unique_ptr<peer::peer_network>
-open_peer_network(const node_config& config, storage::file_system& files, const opened_data& data,
+open_peer_network(const node_config& config, const opened_data& data,
                   std::shared_ptr<tls::tls_context> certificates, std::shared_ptr<const clock> time,
                   std::shared_ptr<peer::peer_counters> counters,
                   std::map<member_id, configured_member> introduced,

@@ -198,17 +198,17 @@ bool is_separate(const troupepb::ClusterStatus& cluster, const member_probe& pro
          && (lacks_leader_of(cluster, other) || lacks_leader_of(other, cluster));
 }
 
-void report_separate(troupepb::ClusterStatus& cluster, const std::vector<std::string>& endpoints) {
+/// Adds a finding before all others. @pre None is more severe.
+void add_first(troupepb::ClusterStatus& cluster, const char* kind,
+               troupepb::Finding::Severity severity, const std::string& title, const char* advice) {
   auto& finding = *cluster.add_findings();
-  finding.set_kind("separate_clusters");
-  finding.set_severity(troupepb::Finding::CRITICAL);
-  finding.set_title(fmt::format("The endpoints serve separate clusters: this one is not at {}",
-                                fmt::join(endpoints, ", ")));
-  finding.set_advice("Clients see different keys at each. Check --endpoints. If they should be one "
-                     "cluster, keep one side, and add the other members with empty directories.");
+  finding.set_kind(kind);
+  finding.set_severity(severity);
+  finding.set_title(title);
+  finding.set_advice(advice);
   auto& all = *cluster.mutable_findings();
   std::rotate(all.pointer_begin(), all.pointer_end() - 1, all.pointer_end());
-  cluster.set_degraded(true);
+  cluster.set_degraded(severity != troupepb::Finding::WARNING);
 }
 
 } // namespace
@@ -224,18 +224,28 @@ troupepb::ClusterStatus fetch_cluster_status(context& it) {
     one.endpoints = {endpoint};
     probes.push_back(std::async(std::launch::async, probe_member, one));
   }
-  std::vector<std::string> separate;
+  std::vector<std::string> separate, unchecked;
   for (auto [endpoint, pending] : std::views::zip(options.endpoints, probes)) {
     const auto probe = pending.get();
-    if (probe && is_separate(cluster, *probe))
+    if (!probe)
+      unchecked.push_back(endpoint);
+    else if (is_separate(cluster, *probe))
       separate.push_back(endpoint);
     // The first member may be cut off from a working majority.
-    else if (probe && probe->cluster && cluster.failures_tolerated() < 0
+    else if (probe->cluster && cluster.failures_tolerated() < 0
              && probe->cluster->failures_tolerated() >= 0)
       cluster = *probe->cluster;
   }
   if (!separate.empty())
-    report_separate(cluster, separate);
+    add_first(cluster, "separate_clusters", troupepb::Finding::CRITICAL,
+              fmt::format("The endpoints serve separate clusters: this one is not at {}",
+                          fmt::join(separate, ", ")),
+              "Clients see different keys at each. Check --endpoints. If they should be one "
+              "cluster, keep one side, and add the other members with empty directories.");
+  else if (!unchecked.empty() && !cluster.degraded())
+    add_first(cluster, "endpoint_unchecked", troupepb::Finding::WARNING,
+              fmt::format("No status from {}", fmt::join(unchecked, ", ")),
+              "It may not belong to this cluster. Check --endpoints and the credentials.");
   return cluster;
 }
 

@@ -13,7 +13,7 @@ from running_cluster import API, Running, etcdctl, until
 from auth_client import Caller  # isort: skip
 from deadlines import PATIENCE_SECONDS
 from etcd_api import Client, supported_feature_level  # isort: skip
-from server_process import ServerFailed, founding  # isort: skip
+from server_process import founding  # isort: skip
 
 
 def lines(member, text):
@@ -82,8 +82,9 @@ class Faults(Running):
         self.assertTrue(last.running)
         last.kill()
         # Also while the older member is down.
-        with self.assertRaisesRegex(ServerFailed, "holds the data of an older bootstrap"):
-            self.start(lost)
+        lost[0].start()
+        self.assertEqual(lost[0].wait_end(), 1)
+        self.assertRegex(lost[0].log_tail(1), "failed to start.*holds the data of an older bootstrap")
 
         last.arguments.append("--force-new-cluster")
         self.start([last])

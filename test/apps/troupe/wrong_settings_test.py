@@ -113,6 +113,14 @@ class Start(Case):
 
         until(has_compacted, "a compaction")
 
+    def test_restarts_keep_the_history_within_the_retention(self):
+        (member,) = self.found(1, ["--auto-compaction-retention=1h"])
+        for _ in range(8):
+            ctl(TROUPECTL, [member], "put", "k", "v")
+            member.kill()
+            self.start([member])
+        self.assertEqual(ctl(TROUPECTL, [member], "get", "k", "--rev=2"), "k\nv\n")
+
 
 class Status(Case):
     def test_endpoints_of_separate_clusters_are_critical(self):
@@ -126,6 +134,8 @@ class Status(Case):
         for other in second, third:
             until(lambda other=other: "separate_clusters" in findings([first, other]), "the finding")
             self.assertEqual(attempt(TROUPECTL, [first, other], "status").returncode, 1)
+        third.kill()
+        self.assertEqual(findings([first, third]), {"endpoint_unchecked": f"No status from {third.address}"})
 
     def test_wrong_peer_url_is_named_before_a_restart(self):
         members = self.found(3)
