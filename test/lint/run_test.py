@@ -53,7 +53,7 @@ class LintRunner(unittest.TestCase):
         self.write("build/release/compile_commands.json", json.dumps([{"file": "unity_0.cxx", "command": command}]))
 
     def lint(self, status, *arguments, **environment):
-        command = [ROOT / "test/lint/run", "--root", self.root, *arguments]
+        command = [sys.executable, "-B", ROOT / "test/lint/run", "--root", self.root, *arguments]
         done = subprocess.run(
             command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, env=os.environ | environment
         )
