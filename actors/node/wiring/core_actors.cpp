@@ -239,7 +239,7 @@ snapshot::receiver_actor spawn_receiver(blocking_pool& pool, const node_config& 
 std::function<compare::scrub_step()> scrub_of(const node_config& config, const opened_data& data,
                                               storage::file_system& disk,
                                               const metrics::meter& meter,
-                                              std::shared_ptr<const clock> time) {
+                                              std::shared_ptr<const clock> time, bool has_peers) {
   auto* engine = dynamic_cast<storage::rocksdb_engine*>(data.engine.get());
   if (engine == nullptr)
     return nullptr;
@@ -247,11 +247,16 @@ std::function<compare::scrub_step()> scrub_of(const node_config& config, const o
   return [scrub = std::make_shared<member_scrub>(disk, data.directory, *engine, period,
                                                  meter->maintenance),
           upkeep = std::make_shared<directory_upkeep>(disk, data.directory), meter, period,
-          time = std::move(time)] {
-    upkeep->step({static_cast<std::uint64_t>(meter->apply.applied_index.value())});
-    const auto volume = upkeep->fullest_volume();
-    meter->maintenance.disk_available_bytes.set(static_cast<std::int64_t>(volume.available));
-    meter->maintenance.disk_bytes.set(static_cast<std::int64_t>(volume.capacity));
+          time = std::move(time), has_peers, steps = 0U]() mutable {
+    // The leader notices a shortened log of a member with peers.
+    const bool is_tenth = steps++ % 10 == 0;
+    if (is_tenth || !has_peers)
+      upkeep->step({static_cast<std::uint64_t>(meter->apply.applied_index.value())});
+    if (is_tenth) {
+      const auto volume = upkeep->fullest_volume();
+      meter->maintenance.disk_available_bytes.set(static_cast<std::int64_t>(volume.available));
+      meter->maintenance.disk_bytes.set(static_cast<std::int64_t>(volume.capacity));
+    }
     const bool has_passed = scrub->step(time->unix_seconds());
     return compare::scrub_step{scrub->is_store_damaged(), has_passed && period.count() > 0};
   };
@@ -312,7 +317,7 @@ compare::comparer_actor spawn_comparer(blocking_pool& pool, const node_config& c
       .wants_state = behind,
       .need_state = std::move(need_state),
       .hand_over = [member = core.member] { caf::anon_send(member, transfer_leadership{}); },
-      .scrub = scrub_of(config, data, transfer.disk, meter, std::move(time)),
+      .scrub = scrub_of(config, data, transfer.disk, meter, std::move(time), has_peers),
       .applied = data.applied(),
       .members = members,
       .reader = core.readers.lists,
