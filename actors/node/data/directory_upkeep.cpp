@@ -30,10 +30,12 @@ directory_upkeep::directory_upkeep(storage::file_system& files, const std::strin
 }
 
 void directory_upkeep::step(log_index applied) try {
-  identity_.check();
   const auto age =
     fs::file_time_type::clock::now() - fs::last_write_time(root_ / data_directory::identity_name);
-  if (std::chrono::abs(age) > std::chrono::minutes{10})
+  const bool is_old = std::chrono::abs(age) > std::chrono::minutes{10};
+  if (is_old || applied > recorded_)
+    identity_.check();
+  if (is_old)
     refresh_times();
   if (applied <= recorded_)
     return;

@@ -250,8 +250,8 @@ std::function<compare::scrub_step()> scrub_of(const node_config& config, const o
           time = std::move(time), has_peers, steps = 0U]() mutable {
     // The leader notices a shortened log of a member with peers.
     const bool is_tenth = steps++ % 10 == 0;
-    if (is_tenth || !has_peers)
-      upkeep->step({static_cast<std::uint64_t>(meter->apply.applied_index.value())});
+    const log_index applied{static_cast<std::uint64_t>(meter->apply.applied_index.value())};
+    upkeep->step(is_tenth || !has_peers ? applied : log_index{});
     if (is_tenth) {
       const auto volume = upkeep->fullest_volume();
       meter->maintenance.disk_available_bytes.set(static_cast<std::int64_t>(volume.available));

@@ -216,6 +216,7 @@ class Pair(Steps):
         self.stop(member)
         shutil.copytree(member.data_dir, self.directory / "copy", symlinks=True)
         member.start()
+        member.wait_ready()  # Its peer has then stored this start.
         self.write(member)
 
     def return_to_the_copy(self, member):

@@ -23,10 +23,15 @@ def wipe(member):
     shutil.rmtree(member.data_dir)
 
 
+def segments(directory):
+    """A member that has just joined has not renamed them yet."""
+    return [path for path in directory.iterdir() if path.suffix in (".seg", ".log")]
+
+
 def corrupt_log(member):
     """Destroys a segment's header, which no peer can replace. Returns the segment's name and its new content."""
     member.kill()
-    segment = min((member.data_dir / "log").glob("*.seg"))
+    segment = min(segments(member.data_dir / "log"))
     segment.write_bytes(bytes(512) + segment.read_bytes()[512:])
     return segment.name, segment.read_bytes()
 
@@ -215,9 +220,9 @@ class Long(Case):
     def test_a_directory_of_another_cluster_stops_the_member(self):
         _, member, _ = self.cluster(FLAG)
         wipe(member)
-        with Server(self.program, self.directory / "other") as other:
-            put([other], "foreign")
-        other.data_dir.rename(member.data_dir)
+        with founding(3, self.program, self.directory / "other") as others:
+            put(others, "foreign")
+        others[0].data_dir.rename(member.data_dir)
         self.assert_stops(member, "cluster ID mismatch")
 
     def test_waits_for_the_flag_on_the_others_or_for_member_replace(self):
@@ -278,7 +283,7 @@ class Long(Case):
             member.start()
             self.assert_replaced(member)
             self.assertTrue(list((member.data_dir / kept).iterdir()))
-            self.assertTrue(list(member.directory.glob("wal/*.seg")))
+            self.assertTrue(segments(member.directory / "wal"))
 
     def start_old_copy_alone(self):
         member, *others = members = self.cluster(FLAG)
