@@ -27,7 +27,7 @@ namespace {
 } // namespace
 
 temporary_file temporary_file::locked(const std::string& path) {
-  constexpr int flags = O_WRONLY | O_CREAT | O_CLOEXEC;
+  constexpr int flags = O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC;
   const int created = ::open(path.c_str(), flags | O_EXCL, 0600);
   const int descriptor = created >= 0 ? created : ::open(path.c_str(), flags, 0600);
   if (descriptor < 0 || ::flock(descriptor, LOCK_EX | LOCK_NB) < 0)

@@ -182,6 +182,8 @@ int snapshot_save(context& it) try {
     throw command_failed(exit_bad_arguments, "snapshot save expects one argument");
   const auto& path = it.arguments[0];
   refuse_member_files(path);
+  if (!it.how.as_etcdctl())
+    refuse_special_file(path);
   const auto recipients = keyring_of(it.flags()).recipients;
   it.connection(); // prompts for a password before signals are blocked
   const auto version = retry_expired_token([&] { return receive(it, path, recipients); });

@@ -41,6 +41,14 @@ void refuse_member_files(const std::filesystem::path& path) {
                              + " holds a member's store or Raft log; choose a path outside it");
 }
 
+void refuse_special_file(const std::filesystem::path& path) {
+  std::error_code error;
+  if (const auto found = symlink_status(path, error); exists(found) && !is_regular_file(found))
+    throw command_failed(exit_bad_arguments,
+                         "cannot write " + path.string()
+                           + ": it is a directory, a link, a pipe or a device; name a file");
+}
+
 void warn_of_open_file(std::ostream& err, const std::filesystem::path& path) {
   using std::filesystem::perms;
   std::error_code error;

@@ -237,6 +237,18 @@ class Snapshots(unittest.TestCase):
         self.assertEqual(saved.read_bytes(), body)
         self.assertEqual([path.name for path in self.home.glob("backup*")], ["backup"])
 
+    def test_save_replaces_no_pipe_or_link(self):
+        os.mkfifo(self.home / "pipe")
+        (self.home / "stdout").symlink_to("/dev/stdout")
+        (self.home / "latest").symlink_to(self.save())
+        for name in "pipe", "stdout", "latest", "before":
+            path = self.home / name
+            mode = path.lstat().st_mode
+            self.assertIn("name a file", self.client("snapshot", "save", str(path), code=128))
+            self.assertEqual(path.lstat().st_mode, mode)
+        (self.home / "new.part").symlink_to(self.home / "backup")
+        self.client("snapshot", "save", str(self.home / "new"), code=5)
+
     def test_an_interrupted_save_leaves_nothing(self):
         for number in range(60):
             post(self.server, "/v3/kv/put", {"key": base64.b64encode(b"%d" % number).decode(), "value": "TExM" * 150_000})
