@@ -1,6 +1,6 @@
 #include "apps/troupe-lab/cluster/child_process.hpp"
 
-#include "actors/cli/value_text.hpp"
+#include "actors/cli/child_pids.hpp"
 
 #include <algorithm>
 #include <array>
@@ -8,9 +8,7 @@
 #include <csignal>
 #include <cstring>
 #include <fcntl.h>
-#include <filesystem>
 #include <fmt/format.h>
-#include <fstream>
 #include <poll.h>
 #include <set>
 #include <sys/prctl.h>
@@ -83,20 +81,6 @@ std::vector<char*> pointers_to(std::vector<std::string>& words) {
   ::_exit(1);
 }
 
-std::set<pid_t> own_children() {
-  std::set<pid_t> result;
-  const auto parent = fmt::format("PPid:\t{}", ::getpid());
-  std::error_code ignored;
-  for (const auto& entry : std::filesystem::directory_iterator{"/proc", ignored}) {
-    const auto pid = cli::parse_number<pid_t>(entry.path().filename().string());
-    std::ifstream status{entry.path() / "status"};
-    for (std::string line; pid && std::getline(status, line);)
-      if (line == parent && !inherited_children.contains(*pid))
-        result.insert(*pid);
-  }
-  return result;
-}
-
 } // namespace
 
 void prepare_for_children() {
@@ -110,7 +94,7 @@ void prepare_for_children() {
   ::signal(SIGPIPE, SIG_IGN);
   ::signal(SIGCHLD, SIG_DFL);
   ::prctl(PR_SET_CHILD_SUBREAPER, 1);
-  inherited_children = own_children();
+  inherited_children = cli::child_pids(::getpid());
 }
 
 child_process::child_process(std::vector<std::string> command, const variable_map& variables,
@@ -140,7 +124,7 @@ child_process::~child_process() {
   const auto kill_child = [](pid_t pid) {
     return ::kill(pid, SIGKILL) == 0 && ::waitpid(pid, nullptr, 0) > 0;
   };
-  while (std::ranges::count_if(own_children(), kill_child) > 0) {
+  while (std::ranges::count_if(cli::child_pids(::getpid(), inherited_children), kill_child) > 0) {
   }
 }
 

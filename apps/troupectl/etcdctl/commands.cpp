@@ -101,7 +101,8 @@ std::vector<command> etcdctl_commands() {
      "lock backup\n"
      "lock backup --ttl=30 -- tar czf backup.tgz data",
      "Without a command, the lock is held until SIGINT or SIGTERM. A command runs with\n"
-     "ETCD_LOCK_KEY and ETCD_LOCK_REV set, and its exit status is returned."},
+     "ETCD_LOCK_KEY and ETCD_LOCK_REV set, and its exit status is returned. If the lock is lost,\n"
+     "troupectl ends the command and its descendants, and exits with 1."},
     {"elect", "<election-name> [proposal]", "Observes and participates in leader election", elect,
      elect_flags, "elect primary $(hostname)\nelect primary --listen"},
     {"member", "<subcommand>", "Membership related commands"},

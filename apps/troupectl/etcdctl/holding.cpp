@@ -18,13 +18,18 @@ holding::holding(context& it)
     : it_(it), client_(client_behind_signals(it)), interrupt_([this] { note(end::signal); }) {}
 
 holding::~holding() {
-  client_.on_loop([this](clients::connection&) { keeper_.reset(); });
+  client_.on_loop([this](clients::connection&) {
+    keeper_.reset();
+    key_watch_.reset();
+  });
 }
 
 void holding::note(end how) {
   std::lock_guard lock(mutex_);
   if (!end_)
     end_ = how;
+  if (how == end::lost)
+    lost_.request_stop();
   if (!holds_) {
     client_.cancel();
     waiter_.finish({.code = grpc_code::canceled});
@@ -38,6 +43,14 @@ void holding::acquire(const std::string& name, std::int64_t ttl_seconds, const s
     start_lease(ttl_seconds);
     wait_for_turn(name, value, mode);
     begin_to_hold();
+    if (!it_.how.as_etcdctl())
+      client_.on_loop([this](clients::connection& to) {
+        key_watch_ = clients::wait_for_deletion(to, entry_.key, entry_.create_revision,
+                                                [this](const auto& status) {
+                                                  if (status.ok())
+                                                    note(end::lost);
+                                                });
+      });
   } catch (const call_failed&) {
     give_back();
     std::lock_guard lock(mutex_);
@@ -59,7 +72,8 @@ void holding::start_lease(std::int64_t ttl_seconds) {
   client_.on_loop([&](clients::connection& to) {
     keeper_ = clients::keep_alive(to, *lease_, sent + std::chrono::seconds{granted.ttl()},
                                   {.on_lost = [this](const clients::call_status& status) {
-                                    connection_problem_ = status.connection_problem;
+                                    if (!lost_.stop_requested())
+                                      connection_problem_ = status.connection_problem;
                                     note(end::lost);
                                   }});
   });
@@ -114,8 +128,8 @@ pb::RangeResponse holding::read_key() {
   return client_.call(request);
 }
 
-void holding::release() {
-  client_.call(clients::leave_queue(entry_));
+bool holding::release() {
+  return client_.call(clients::leave_queue(entry_)).succeeded();
 }
 
 } // namespace troupe::ctl

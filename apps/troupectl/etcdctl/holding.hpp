@@ -8,10 +8,12 @@
 #include <condition_variable>
 #include <mutex>
 #include <optional>
+#include <stop_token>
 
 namespace troupe::ctl {
 
 /// An entry in the queue of a lock or an election, until a signal comes or the lease is lost.
+/// Unless invoked as etcdctl, a deleted key counts as a lost lease.
 class holding {
 public:
   /// @throws command_failed
@@ -29,6 +31,11 @@ public:
   /// What ends the hold.
   end wait_for_end();
 
+  /// Is stopped when the hold is lost, also after a signal.
+  std::stop_token loss() const {
+    return lost_.get_token();
+  }
+
   /// Why no member was reachable when the lease was lost; empty if one was. Valid after
   /// `end::lost`.
   const std::string& connection_problem() const {
@@ -43,8 +50,8 @@ public:
   /// Reads the entry's key. The response has no pairs if it is gone. @throws call_failed
   pb::RangeResponse read_key();
 
-  /// Deletes the entry's key. @throws call_failed
-  void release();
+  /// Deletes the entry's key. Returns false if it was gone. @throws call_failed
+  bool release();
 
 private:
   void note(end how);
@@ -59,12 +66,13 @@ private:
   std::mutex mutex_;
   std::condition_variable changed_;
   std::optional<end> end_;
+  std::stop_source lost_;
   std::string connection_problem_;
   bool holds_ = false;
   operation_runner waiter_;
   interrupt interrupt_;
   std::optional<std::int64_t> lease_;
-  clients::operation_ptr keeper_; // loop only
+  clients::operation_ptr keeper_, key_watch_; // loop only
   clients::queue_entry entry_;
 };
 

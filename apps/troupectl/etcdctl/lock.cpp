@@ -38,11 +38,21 @@ clients::lock_mode lock_mode_of(const flag_values& flags) {
 }
 
 /// Runs the program while we hold; its exit code is ours.
-void run_holding(holding& hold, const std::vector<std::string>& program) {
-  auto end = run_program(program, {"ETCD_LOCK_KEY=" + hold.entry().key,
-                                   "ETCD_LOCK_REV=" + std::to_string(hold.entry().held_since)});
-  if (end.problem.empty())
-    return hold.release();
+void run_holding(context& it, holding& hold) {
+  const auto loss = it.how.as_etcdctl() ? std::stop_token{} : hold.loss();
+  auto end = run_program({it.arguments.begin() + 1, it.arguments.end()},
+                         {"ETCD_LOCK_KEY=" + hold.entry().key,
+                          "ETCD_LOCK_REV=" + std::to_string(hold.entry().held_since)},
+                         loss);
+  const std::string lost =
+    "lost the lock while the command ran: its lease ended, or its key was deleted";
+  if (loss.stop_requested())
+    throw command_failed(exit_error, lost, hold.connection_problem());
+  if (end.problem.empty()) {
+    if (!hold.release() && !it.how.as_etcdctl())
+      throw command_failed(exit_error, lost);
+    return;
+  }
   try {
     hold.release();
   } catch (const call_failed&) {
@@ -65,7 +75,7 @@ int lock(context& it) {
   holding hold(it);
   hold.acquire(it.arguments[0], it.flags().integer("ttl"), "", mode);
   if (it.arguments.size() > 1) {
-    run_holding(hold, {it.arguments.begin() + 1, it.arguments.end()});
+    run_holding(it, hold);
     return exit_success;
   }
   auto own = hold.read_key();

@@ -1,5 +1,6 @@
 #pragma once
 
+#include <stop_token>
 #include <string>
 #include <vector>
 
@@ -12,8 +13,10 @@ struct program_end {
 };
 
 /// Runs `command`, found by PATH, with our streams and environment plus `variables` ("NAME=value"),
-/// and waits for its end. Signals that we block reach it.
+/// and waits for its end. Signals that we block reach it. After a stop request, it and its
+/// descendants get SIGTERM, and SIGKILL 2 s later.
 program_end run_program(const std::vector<std::string>& command,
-                        const std::vector<std::string>& variables);
+                        const std::vector<std::string>& variables,
+                        const std::stop_token& stop = {});
 
 } // namespace troupe::ctl

@@ -182,6 +182,41 @@ class Together(unittest.TestCase):
         self.assertEqual(holder.process.wait(PATIENCE_SECONDS), 1)
         self.assertEqual(holder.err_path.read_text(), "Error: session expired\n")
 
+    def test_a_deleted_key_ends_a_lock_and_an_election(self):
+        for words in (["lock", "l", "--ttl=600"], ["elect", "l", "me"]):
+            holder = Client(self, TROUPECTL, *words)
+            self.run_client("del", holder.wait_lines(1)[0])
+            self.assertEqual(holder.process.wait(PATIENCE_SECONDS), 1)
+
+    def test_a_lost_lock_ends_the_command_and_its_descendants(self):
+        def pause(holder, key):
+            holder.process.send_signal(signal.SIGSTOP)
+            self.assertEqual(self.run_client("lock", "l", "--", "echo", "second"), "second\n")
+            holder.process.send_signal(signal.SIGCONT)
+
+        def revoke(holder, key):
+            self.run_client("lease", "revoke", key.split("/")[1])
+
+        def delete_after_a_signal(holder, key):
+            holder.process.terminate()
+            self.run_client("del", key)
+
+        for lose, ttl, start in ((pause, 2, ""), (revoke, 600, "trap '' TERM;"), (delete_after_a_signal, 600, "")):
+            script = start + "(setsid sleep 600 & echo $!); sleep 600 & echo $!; echo $ETCD_LOCK_KEY; wait; echo done"
+            holder = Client(self, TROUPECTL, "lock", "l", f"--ttl={ttl}", "--", "sh", "-c", script)
+            *pids, key = holder.wait_lines(3)
+            lose(holder, key)
+            self.assertEqual(holder.process.wait(PATIENCE_SECONDS), 1)
+            self.assertIn("Error: lost the lock while the command ran", holder.err_path.read_text())
+            self.assertEqual(holder.lines, [*pids, key])
+            self.assertEqual([pid for pid in pids if os.path.exists(f"/proc/{pid}")], [])
+
+    def test_a_command_that_ends_without_its_lock_fails_except_as_etcdctl(self):
+        (self.home / "etcdctl").symlink_to(os.path.abspath(TROUPECTL))
+        for program, code in (TROUPECTL, 1), (self.home / "etcdctl", 0):
+            holder = Client(self, program, "lock", "l", "--", "sh", "-c", '"$0" del $ETCD_LOCK_KEY', TROUPECTL)
+            self.assertEqual(holder.process.wait(PATIENCE_SECONDS), code)
+
     def test_who_has_lost_its_lease_while_it_waited_holds_nothing(self):
         for words in (["lock", "l", "--ttl=60", "--", "echo", "RUNS"], ["lock", "l", "--ttl=60"], ["elect", "l", "me"]):
             holder = Client(self, TROUPECTL, "lock", "l")
