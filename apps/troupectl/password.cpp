@@ -1,5 +1,7 @@
 #include "apps/troupectl/password.hpp"
 
+#include "storage/fs/secret_file.hpp"
+
 #include <array>
 #include <csignal>
 #include <istream>
@@ -62,19 +64,27 @@ private:
 
 } // namespace
 
+std::string read_password(context& it) try {
+  std::string line;
+  std::getline(it.in, line);
+  if (line.ends_with('\r'))
+    line.pop_back();
+  return it.how.as_etcdctl() ? line : parse_password(line);
+} catch (const std::range_error& error) {
+  throw command_failed(exit_bad_arguments,
+                       std::string{"cannot read a password from standard input: "} + error.what());
+}
+
 std::string ask_password(context& it, std::string_view prompt) {
   auto& out = it.how.as_etcdctl() ? it.out : it.err;
   std::optional<hidden_input> hidden;
   if (it.in_is_terminal)
     hidden.emplace();
   out << prompt << std::flush;
-  std::string line;
-  std::getline(it.in, line);
+  it.in.peek(); // waits for the line, so that an error follows the newline
   hidden.reset();
   out << '\n' << std::flush;
-  if (line.ends_with('\r'))
-    line.pop_back();
-  return line;
+  return read_password(it);
 }
 
 std::shared_ptr<auth_session> session_of(context& it, std::string user, std::string password,

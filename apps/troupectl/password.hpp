@@ -4,7 +4,11 @@
 
 namespace troupe::ctl {
 
-/// Prints `prompt` and reads one line from standard input, without echo on a terminal. A signal
+/// Reads a password from the next line of standard input.
+/// @throws command_failed if it is empty or not text, unless invoked as etcdctl.
+std::string read_password(context& it);
+
+/// Prints `prompt` and calls read_password(), without echo on a terminal. A signal
 /// that ends the process meanwhile restores the terminal first.
 std::string ask_password(context& it, std::string_view prompt);
 

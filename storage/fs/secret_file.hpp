@@ -24,10 +24,9 @@ inline std::string read_secret_file(const std::string& path) {
   return text;
 }
 
-/// Returns the first line of a password file, without a byte order mark.
-/// @throws as `read_secret_file`, and std::range_error if the line is empty or not text.
-inline std::string read_password_file(const std::string& path) {
-  auto line = read_secret_file(path);
+/// Returns the first line of a password file's content, without a byte order mark.
+/// @throws std::range_error if the line is empty or not text.
+inline std::string parse_password(std::string line) {
   line.resize(std::min(line.size(), line.find_first_of("\r\n")));
   if (line.starts_with("\xff\xfe") || line.starts_with("\xfe\xff") || line.find('\0') != line.npos)
     throw std::range_error{"the file is UTF-16 or binary; save it as UTF-8"};
@@ -36,6 +35,11 @@ inline std::string read_password_file(const std::string& path) {
   if (line.empty())
     throw std::range_error{"the first line is empty"};
   return line;
+}
+
+/// @throws as `read_secret_file` and `parse_password`.
+inline std::string read_password_file(const std::string& path) {
+  return parse_password(read_secret_file(path));
 }
 
 } // namespace troupe

@@ -7,7 +7,6 @@
 
 #include <algorithm>
 #include <cctype>
-#include <istream>
 #include <ostream>
 #include <sstream>
 
@@ -17,7 +16,7 @@ namespace {
 
 constexpr flag interactive_flag{
   "interactive", flag_kind::boolean, "true",
-  "Prompt twice for the password; with false, read it as one word from standard input"};
+  "Prompt twice for the password; with false, read one line from standard input"};
 
 const std::vector<flag> user_add_flags{
   interactive_flag,
@@ -104,8 +103,9 @@ std::string read_new_password(context& it, const std::string& user) {
   check_change_format(it);
   std::string password;
   if (!it.flags().boolean("interactive")) {
-    std::string line;
-    std::getline(it.in, line);
+    auto line = read_password(it);
+    if (!it.how.as_etcdctl())
+      return line;
     std::istringstream{line} >> password;
     return password;
   }
@@ -126,6 +126,7 @@ int user_add(context& it) {
     if (const auto colon = name.find(':'); password.empty() && colon != name.npos) {
       require(colon > 0, "empty user name is not allowed");
       password = name.substr(colon + 1);
+      require(!password.empty() || it.how.as_etcdctl(), "empty password; see --no-password");
       name.resize(colon);
     } else if (password.empty()) {
       password = read_new_password(it, name);

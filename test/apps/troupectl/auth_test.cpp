@@ -101,7 +101,18 @@ TEST(Password, IsMaskedInFlagErrors) {
 TEST(AuthCommands, RefuseBadInputBeforeConnecting) {
   const std::string nowhere = "--endpoints=unix:/nonexistent";
   EXPECT_EQ(outcome_of({nowhere, "user", "add", "a"}, "\n"),
-            "128 Password of a: \nError: empty password\n");
+            "128 Password of a: \nError: cannot read a password from standard input: the first "
+            "line is empty\n");
+  EXPECT_THAT(outcome_of({nowhere, "user", "add", "a:"}), HasSubstr("empty password"));
+  for (const auto& command :
+       {words{nowhere, "user", "add", "a", "--interactive=false"},
+        words{nowhere, "user", "passwd", "a", "--interactive=false"},
+        words{nowhere, "--user=a", "get", "k"},
+        words{nowhere, "make-mirror", "--dest-user=a", "unix:/nonexistent"}}) {
+    for (const auto* input : {"", "\r\nsecret\n", "\xef\xbb\xbf\n"})
+      EXPECT_THAT(outcome_of(command, input), HasSubstr("the first line is empty"));
+    EXPECT_THAT(outcome_of(command, "\xff\xfes"), HasSubstr("UTF-16"));
+  }
   EXPECT_THAT(outcome_of({nowhere, "user", "passwd", "a"}, "x\ny\n"),
               HasSubstr("given passwords are different"));
   EXPECT_THAT(outcome_of({nowhere, "role", "grant-permission", "r", "read", "a", "b", "c"}),

@@ -73,6 +73,14 @@ class Login(AuthCase):
             with self.subTest(command):
                 self.assertEqual(ctl(self.endpoint, ROOT, *command.split())[0], 0)
 
+    def test_a_password_file_sets_its_whole_first_line(self):
+        self.serve()
+        for verb, password, content in (("add", "correct horse battery", "{}\n"), ("passwd", "a b", "\ufeff{}\r\n")):
+            file = content.format(password)
+            self.assertEqual(ctl(self.endpoint, ROOT, "user", verb, "anna", "--interactive=false", stdin=file)[0], 0)
+            self.assertEqual(ctl(self.endpoint, "--user=anna", "user", "get", "anna", stdin=file)[0], 0)
+            succeed(self.endpoint, f"--user=anna:{password}", "user", "get", "anna")
+
     def test_given_token_replaces_the_login_and_is_in_no_output(self):
         self.serve(self.jwt("1h"))
         with Caller(self.server) as caller:
