@@ -69,7 +69,7 @@ namespace {
 
 /// What Go's Sscanf with `%q) %s %q` gets out of a text.
 struct scanned {
-  std::string key, op, value;
+  std::string key, op, value, rest;
   int count = 0;
 };
 
@@ -94,10 +94,12 @@ scanned scan(std::string_view text) {
   at = std::min(text.find_first_of(blanks, op), text.size());
   result.op = text.substr(op, at - op);
   result.count = 2;
-  auto value = go::unquote_prefix(text.substr(skip_blanks(text, at)));
+  at = skip_blanks(text, at);
+  auto value = go::unquote_prefix(text.substr(at));
   if (!value.valid)
     return result;
   result.value = value.text;
+  result.rest = text.substr(skip_blanks(text, at + value.length));
   result.count = 3;
   return result;
 }
@@ -133,7 +135,7 @@ void set_target(pb::Compare& compare, const std::string& target, const std::stri
 
 } // namespace
 
-pb::Compare parse_compare(const std::string& line) {
+pb::Compare parse_compare(const std::string& line, bool strict) {
   static const std::map<std::string, pb::Compare::CompareResult> results{
     {"=", pb::Compare::EQUAL},
     {"!=", pb::Compare::NOT_EQUAL},
@@ -147,6 +149,9 @@ pb::Compare parse_compare(const std::string& line) {
   auto got = target + "(" + go::quote(parts.key) + ") " + parts.op + " " + go::quote(parts.value);
   if (parts.count != 3)
     refuse("malformed comparison: " + line + "; got " + got);
+  if (strict && !parts.rest.empty())
+    refuse("unexpected " + go::quote(parts.rest) + " after " + got
+           + "; write one condition per line");
   pb::Compare compare;
   compare.set_key(parts.key);
   set_target(compare, target, parts.value, line);
@@ -186,6 +191,8 @@ pb::RequestOp parse_operation(const std::string& line, bool strict) {
     *operation.mutable_request_put() = put_request(flags, arguments, [] { return std::string{}; });
   } else if (std::string_view{"get"}.starts_with(name)) {
     auto [flags, arguments] = parse_words(words, get_flags, line);
+    if (strict && arguments.size() > 2)
+      refuse("unexpected argument " + go::quote(arguments[2]) + " in: " + line);
     *operation.mutable_request_range() = get_request(flags, arguments);
   } else if (std::string_view{"del"}.starts_with(name)) {
     auto [flags, arguments] = parse_words(words, del_flags, line);

@@ -20,7 +20,7 @@ std::vector<std::string> split_words(std::string_view line, bool strict = false)
 
 /// `mod("key") > "0"`: ver(sion), c(reate), m(od), val(ue) or lease, and one of = != < >.
 /// A lease is given in hexadecimal, as everywhere else.
-pb::Compare parse_compare(const std::string& line);
+pb::Compare parse_compare(const std::string& line, bool strict = false);
 
 /// `put`, `get` or `del` with the flags and arguments of the command of this name; the value of a
 /// put must be there.

@@ -2,6 +2,7 @@
 #include "apps/troupectl/etcdctl/commands.hpp"
 #include "apps/troupectl/etcdctl/dialog.hpp"
 
+#include <istream>
 #include <ostream>
 
 namespace troupe::ctl {
@@ -53,11 +54,15 @@ int txn(context& it) {
   pb::TxnRequest request;
   bool strict = !it.how.as_etcdctl();
   read_part(it, "compares:", expected_compare,
-            [&](const std::string& line) { *request.add_compare() = parse_compare(line); });
+            [&](const std::string& line) { *request.add_compare() = parse_compare(line, strict); });
   read_part(it, "success requests (get, put, del):", expected_operation,
             [&](const auto& line) { *request.add_success() = parse_operation(line, strict); });
   read_part(it, "failure requests (get, put, del):", expected_operation,
             [&](const auto& line) { *request.add_failure() = parse_operation(line, strict); });
+  if (std::string rest; strict && !it.in_is_terminal && std::getline(it.in >> std::ws, rest))
+    throw command_failed(exit_invalid_input,
+                         "unexpected text after the failure requests: " + it.shown(rest)
+                           + "\neach empty line ends a part, so put only one between two parts");
   it.display().txn(client.call(request, client::no_timeout));
   return exit_success;
 }

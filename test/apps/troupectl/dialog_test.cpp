@@ -1,4 +1,5 @@
 #include "apps/troupectl/command_line/exit.hpp"
+#include "apps/troupectl/command_line/run.hpp"
 #include "apps/troupectl/etcdctl/dialog.hpp"
 #include "apps/troupectl/etcdctl/kv_requests.hpp"
 #include "apps/troupectl/etcdctl/watch_arguments.hpp"
@@ -83,6 +84,26 @@ TEST(Operations, HaveNoSurplusWordsWhereWeAreStrict) {
   EXPECT_EQ(
     refusal([] { parse_operation("put greeting good day", true); }),
     R"(3 unexpected argument "day"; a value of several words needs quotes: put greeting "good day")");
+}
+
+TEST(Txn, RefusesInputThatItWouldDrop) {
+  const auto error_of = [](const std::string& input) {
+    std::istringstream in{input};
+    std::ostringstream out;
+    const auto code =
+      run({"troupectl",
+           {"txn", "--endpoints=unix:/nonexistent", "--dial-timeout=1ms", "--command-timeout=1ms"}},
+          {in, out, out});
+    return std::to_string(code) + " " + out.str();
+  };
+  for (const auto& [input, error] :
+       {std::pair{"val(\"a\") = \"1\" && val(\"b\") = \"9\"\n\n\n\n", "unexpected \"&& val("},
+        {"val(\"a\") = \"1\"\n\n\nput a 2\n\nput b 2\n\n",
+         "unexpected text after the failure requests: put b 2"},
+        {"\n\n\n\r\nput b 2", "unexpected text after the failure requests: put b 2"},
+        {"\nget a b c\n\n\n", "unexpected argument \"c\""}})
+    EXPECT_THAT(error_of(input), testing::StartsWith(std::string{"3 Error: "} + error));
+  EXPECT_EQ(parse_compare(R"(val("a") = "1" && more)").value(), "1"); // as etcdctl
 }
 
 TEST(Lines, EndWithANewline) {
