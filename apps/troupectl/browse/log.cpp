@@ -126,8 +126,10 @@ private:
       throw command_failed(exit_error, "the cluster was restored or replaced, so changes that were "
                                        "shown may be undone; run the command again");
     if (page.compact_revision() > first)
-      it_.err << "Warning: changes before revision " << page.compact_revision()
-              << " may be missing, because they were compacted\n";
+      throw command_failed(exit_interrupted,
+                           fmt::format("changes of revisions {} to {} may be missing, because they "
+                                       "were compacted; run the command again",
+                                       first, page.compact_revision() - 1));
     return std::max(first, page.header().revision() + 1);
   }
 

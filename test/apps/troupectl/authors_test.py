@@ -3,6 +3,7 @@
 import datetime
 import json
 import shutil
+import signal
 import subprocess
 import sys
 import time
@@ -92,6 +93,20 @@ class Authors(CommandCase):
             self.assertIn("retrying", follower.stderr.readline())
             self.enterContext(Caller(self.enterContext(self.server))).call("KV/Put", key=b"after")
             self.assertEqual([json.loads(line)["key"] for line in follower.stdout], ["after"])
+
+    def test_follow_fails_if_a_compaction_has_removed_unseen_changes(self):
+        caller = self.start()
+        caller.call("KV/Put", key=b"before")
+        command = [self.troupectl, f"--endpoints={self.server.address}", "log", "--follow", "--since=1h"]
+        with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as follower:
+            self.addCleanup(follower.kill)
+            follower.stdout.readline()
+            follower.send_signal(signal.SIGSTOP)
+            revisions = [caller.call("KV/Put", key=b"k").header.revision for _ in range(5)]
+            caller.call("KV/Compact", revision=revisions[-1], physical=True)
+            follower.send_signal(signal.SIGCONT)
+            self.assertRegex(follower.stderr.read(), r"^Error: changes of revisions \d to 6 may be missing")
+        self.assertEqual(follower.returncode, 5)
 
     def test_follow_ends_if_the_store_has_lost_its_history(self):
         self.start().call("KV/Put", key=b"before")
