@@ -21,8 +21,8 @@ namespace {
 
 const std::vector<flag> quota_set_flags{
   {"bytes", flag_kind::text, "",
-   "Limit for the keys and values with their history, such as 500MiB"},
-  {"keys", flag_kind::text, "", "Limit for the number of keys, such as 500, 10k or 2M"},
+   "Limit for the keys and values with their history, such as 500MiB, or none"},
+  {"keys", flag_kind::text, "", "Limit for the number of keys, such as 500, 10k or 2M, or none"},
 };
 
 troupepb::Quota quota_of_argument(const context& it) {
@@ -51,8 +51,9 @@ std::string limits_text(const troupepb::Quota& limits) {
          + (limits.max_keys() > 0 ? count_text(limits.max_keys(), "key") : "any number of keys");
 }
 
-/// Sets or removes the quota, and returns the one that it replaces.
-troupepb::Quota send_quota(context& it, const troupepb::Quota& wanted, const std::string& done) {
+/// Sets or removes the quota. With `merges`, a limit whose flag is not given stays as it is.
+/// Returns whether a limit is left.
+bool send_quota(context& it, troupepb::Quota wanted, bool merges) {
   if (const auto problem = quota::problem_of(wanted); !problem.empty())
     throw command_failed(exit_bad_arguments, problem);
   const bool json = it.json_lines();
@@ -60,16 +61,22 @@ troupepb::Quota send_quota(context& it, const troupepb::Quota& wanted, const std
   // This also finds a * whose place the quota takes.
   const quota::quota_table table{all.quotas()};
   const auto* found = table.quota_of(wanted.prefix());
-  auto before = found != nullptr ? *found : troupepb::Quota{};
+  const auto before = found != nullptr ? *found : troupepb::Quota{};
+  if (merges && !it.flags().given("bytes"))
+    wanted.set_max_bytes(before.max_bytes());
+  if (merges && !it.flags().given("keys"))
+    wanted.set_max_keys(before.max_keys());
+  const bool removes = wanted.max_bytes() == 0 && wanted.max_keys() == 0;
   troupepb::SetQuotaRequest request;
   *request.mutable_quota() = wanted;
   call_own<troupepb::SetQuotaResponse>(it.client(), rpc_method::keys_set_quota, request, "quotas");
   if (json)
     it.out << go::json(wanted, it.form()) << '\n';
-  (json ? it.err : it.out) << "Quota of " << it.shown(wanted.prefix()) << ' ' << done
+  (json ? it.err : it.out) << "Quota of " << it.shown(wanted.prefix())
+                           << (removes ? " removed" : " set to " + limits_text(wanted))
                            << " (before: " << limits_text(before) << ")\n"
                            << std::flush;
-  return before;
+  return !removes;
 }
 
 void print_quota_notes(context& it, const troupepb::ListQuotasResponse& all) {
@@ -101,7 +108,7 @@ int quota_set(context& it) {
   const auto& flags = it.flags();
   if (!flags.given("bytes") && !flags.given("keys"))
     throw command_failed(exit_bad_arguments, "quota set needs --bytes, --keys or both");
-  if (flags.given("bytes")) {
+  if (flags.given("bytes") && flags.text("bytes") != "none") {
     wanted.set_max_bytes(cli::parse_signed_bytes(flags.text("bytes")).value_or(0));
     if (wanted.max_bytes() <= 0)
       throw command_failed(exit_bad_arguments,
@@ -109,20 +116,17 @@ int quota_set(context& it) {
                              + go::quote(flags.text("bytes")));
   }
   wanted.set_max_keys(parse_key_count(flags.text("keys")));
-  if (flags.given("keys") && wanted.max_keys() <= 0)
+  if (flags.given("keys") && flags.text("keys") != "none" && wanted.max_keys() <= 0)
     throw command_failed(exit_bad_arguments,
                          "--keys must be positive and whole, such as 500 or 10k, not "
                            + go::quote(flags.text("keys")));
-  const auto before = send_quota(it, wanted, "set to " + limits_text(wanted));
-  if ((before.max_bytes() > 0 && !flags.given("bytes"))
-      || (before.max_keys() > 0 && !flags.given("keys")))
-    it.err << "Warning: the other limit is removed; to keep both, give --bytes and --keys\n";
-  print_effect(it, wanted);
+  if (send_quota(it, wanted, true))
+    print_effect(it, wanted);
   return exit_success;
 }
 
 int quota_remove(context& it) {
-  send_quota(it, quota_of_argument(it), "removed");
+  send_quota(it, quota_of_argument(it), false);
   return exit_success;
 }
 
@@ -183,7 +187,7 @@ std::vector<command> quota_commands() {
      quota_set_flags,
      "quota set /uploads/ --bytes=500MiB --keys=100000\n"
      "quota set '/registry/*/' --bytes=500MiB",
-     "Replaces both limits of that prefix, and shows its usage. One * stands for each folder,\n"
+     "A limit that is not given stays. Shows the prefix's usage. One * stands for each folder,\n"
      "which is then limited by itself. A full prefix refuses new keys with etcd's NOSPACE error,\n"
      "and most updates after it has grown by another quarter. History counts until it is\n"
      "compacted. Requires the role root."},

@@ -73,11 +73,15 @@ class Quotas(CommandCase):
         self.assertIn("set to 10 KiB and any number of keys (before: no quota)", shown)
         self.assertRegex(shown, "20 KiB of 10 KiB +19 KiB +200% +refuses new keys and most updates")
         self.assertIn("Its history fills it", notes)
-        shown, notes = self.ctl("quota", "set", "a/", "--keys=1k")
-        self.assertRegex(shown, r"(?s)any size and 1000 keys \(before: 10 KiB and any number of keys\).* open")
-        self.assertIn("the other limit is removed", notes)
+        self.assertIn("set to 10 KiB and 1000 keys", self.ctl("quota", "set", "a/", "--keys=1k")[0])
+        self.assertRegex(self.ctl("quota", "set", "a/", "--bytes=none")[0],
+                         r"(?s)any size and 1000 keys \(before: 10 KiB and 1000 keys\).* open")
+        self.assertIn("Quota of a/ removed", self.ctl("quota", "set", "a/", "--keys=none")[0])
         self.assertIn("No folder matches", self.ctl("quota", "set", "b/*/", "--keys=1")[1])
-        self.assertIn("the other limit is removed", self.ctl("quota", "set", "b/c/", "--bytes=1MiB")[1])
+        self.ctl("quota", "set", "b/c/", "--bytes=1MiB")
+        self.assertEqual([(each.prefix, each.max_bytes, each.max_keys)
+                          for each in self.caller.call("Keys/ListQuotas").quotas],
+                         [(b"b/*/", 0, 1), (b"b/c/", 1 << 20, 1)])
 
     def test_a_user_learns_which_of_its_folders_is_full_and_nothing_of_others(self):
         root = self.caller.enable_auth()
