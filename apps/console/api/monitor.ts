@@ -71,6 +71,10 @@ export interface Finding {
 export interface MemberHealth {
   /** Decimal. */
   id: string;
+  client_urls?: string[];
+  learner?: true;
+  quarantined?: true;
+  degradation?: string;
   leader_priority?: number;
   /** For example "WITNESS_READY". Omitted without a witness. */
   witness?: string;
@@ -78,6 +82,8 @@ export interface MemberHealth {
 
 /** A part of the response to Diagnostics.Status, or why there is none. */
 interface Health {
+  header?: { member_id?: string };
+  leader?: string;
   /** The most severe first. */
   findings?: Finding[];
   degraded?: boolean;

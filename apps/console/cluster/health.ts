@@ -3,6 +3,7 @@
 import { messageOf } from "../api/http";
 import { type Finding, monitor } from "../api/monitor";
 import { plural } from "../text/format";
+import { withConnection } from "../ui/command";
 import { type Child, h } from "../ui/dom";
 import { visibleText } from "../ui/value_view";
 import { notice, type Tone } from "../ui/widgets";
@@ -21,8 +22,8 @@ export function healthLabel(): [Tone, string] {
 }
 
 function findingNotice(finding: Finding): Child {
-  return notice(toneOf(finding), visibleText(finding.title), visibleText(finding.advice ?? ""),
-    finding.commands && h("pre", {}, visibleText(finding.commands.join("\n"))));
+  return notice(toneOf(finding), visibleText(finding.title), visibleText(withConnection(finding.advice ?? "")),
+    finding.commands && h("pre", {}, visibleText(withConnection(finding.commands.join("\n")))));
 }
 
 /** Explains a write that a quota has refused. */

@@ -8,6 +8,7 @@ import { isReadOnly } from "../api/read_only";
 import { href } from "../route";
 import { type Bytes, label } from "../text/bytes";
 import { formatNumber, formatSize, plural } from "../text/format";
+import { command } from "../ui/command";
 import { type Child, h, patch } from "../ui/dom";
 import { poll } from "../ui/poll";
 import { button, emptyState, failureNotice, gauge, leaseLink, loading, pager, table } from "../ui/widgets";
@@ -73,7 +74,7 @@ export function folderPane(signal: AbortSignal, prefix: Bytes, changed: () => vo
     if (count === 0) {
       patch(body, readsAll
         ? emptyState(prefix ? "No keys have this prefix" : "The store is empty",
-          "Create a key here, or run ", h("code", {}, "troupectl put KEY VALUE"), ".")
+          "Create a key here, or run ", command("put KEY VALUE"), ".")
         : emptyState("No keys that you may read", "Keys outside your user's roles are neither listed nor counted."));
       return;
     }

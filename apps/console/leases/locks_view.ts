@@ -11,6 +11,7 @@ import { type Lease, listLeases, MAX_SCANNED_KEYS, readLease, scanLeases } from 
 import { href, type Route, type View } from "../route";
 import { type Bytes, label, preview } from "../text/bytes";
 import { formatNumber, plural } from "../text/format";
+import { command } from "../ui/command";
 import { type Child, h, patch } from "../ui/dom";
 import { poll } from "../ui/poll";
 import {
@@ -87,7 +88,7 @@ export function locksView(signal: AbortSignal, { prefix = "" }: Route): View {
     if (!shown) return;
     const { locks, first: start, total } = shown;
     const none = () => h("section", { class: "card" }, emptyState("No locks or elections found",
-      "They appear while a client holds one. Try ", h("code", {}, "troupectl lock NAME"), "."));
+      "They appear while a client holds one. Try ", command("lock NAME"), "."));
     patch(body, locks.length > 0 ? locks.map(lockCard) : none(),
       pager(`Page ${start / PAGE + 1} of ${formatNumber(Math.ceil(total / PAGE))}`,
         start > 0 && turnTo(start - PAGE), start + PAGE < total && turnTo(start + PAGE)));

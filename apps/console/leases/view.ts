@@ -7,6 +7,7 @@ import { type Lease, listLeases, MAX_SCANNED_KEYS, readLease, scanLeases, second
 import { href, type Route, type View } from "../route";
 import { label } from "../text/bytes";
 import { formatLease, formatNumber, formatSeconds, plural } from "../text/format";
+import { command } from "../ui/command";
 import { type Child, h, patch } from "../ui/dom";
 import { poll } from "../ui/poll";
 import {
@@ -65,7 +66,7 @@ export function leasesView(signal: AbortSignal, { id = "" }: Route): View {
       patch(body, id
         ? emptyState("No such lease", "It has expired or was revoked, or this is not a lease's hexadecimal ID.")
         : emptyState("No leases", "A lease deletes its keys unless a client renews it. Create one with ",
-          h("code", {}, "troupectl lease grant 60"), "."));
+          command("lease grant 60"), "."));
       return;
     }
     const rows = leases.map((lease) => leaseRow(lease, id ? KEYS_OF_ONE_LEASE : KEYS_IN_LIST));

@@ -5,6 +5,7 @@ import { messageOf } from "../api/http";
 import { prefixRange } from "../api/key_range";
 import { href, type Route, type View } from "../route";
 import { type Bytes, label } from "../text/bytes";
+import { withConnection } from "../ui/command";
 import { h, replace } from "../ui/dom";
 import {
   changeBadge, emptyState, keyInput, keyText, loading, notice, pageHeader, searchForm, table,
@@ -42,7 +43,7 @@ export function logView(signal: AbortSignal, { prefix = "", rev = "" }: Route): 
     const notes = [
       !showsAuthors && "Only the role root sees authors.",
       next === undefined ? compacted > 0n && `The changes before revision ${compacted} are compacted.`
-        : isCut && "This revision has more changes; troupectl log shows them all.",
+        : isCut && withConnection("This revision has more changes; troupectl log shows them all."),
     ];
     replace(content,
       rows.length > 0 ? table("log", ["Time", ">Revision", "Change", "Key", "Author"], rows) : emptyState("No changes"),

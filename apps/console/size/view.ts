@@ -7,6 +7,7 @@ import { pathHeader } from "../keys/path_header";
 import { href, type Route, type View } from "../route";
 import { label } from "../text/bytes";
 import { formatClock, formatNumber, formatSize, plural } from "../text/format";
+import { command, withConnection } from "../ui/command";
 import { type Child, h, patch, replace } from "../ui/dom";
 import { badge, button, card, emptyState, gauge, keyText, notice, table } from "../ui/widgets";
 import { sizeMap, usageLink } from "./map";
@@ -49,10 +50,11 @@ function quotaCard(quotas: QuotaUsage[], more: boolean): Child {
     gauge(percent, 100, (value) => `${value}%`),
     state === "OPEN" ? percent >= 80 && badge("warn", "Nearly full") : badge("bad", REFUSALS[state] ?? state),
   ]);
-  const note = more && h("span", { class: "muted" }, `The ${rows.length} fullest; troupectl quota list shows more.`);
+  const note = more
+    && h("span", { class: "muted" }, `The ${rows.length} fullest; `, command("quota list"), " shows more.");
   return [
     quotas.filter(({ state }) => state !== "OPEN").slice(0, 3)
-      .map(({ folder, advice }) => notice("warn", [keyText(folder), " is full"], advice)),
+      .map(({ folder, advice }) => notice("warn", [keyText(folder), " is full"], withConnection(advice))),
     rows.length > 0
     && card("Quotas", note, table("quotas", ["Folder", ">Keys", ">Size", ">History", ">Used", "State"], rows)),
   ];

@@ -28,8 +28,6 @@ export class Dialog {
   /** Opens the dialog. It outlives a change of route, so that Back does not lose a draft. */
   constructor({ title, body, action, destructive = false, submit, hasDraft }: DialogOptions) {
     this.confirm = h("button", { class: destructive ? "danger solid" : "primary" }, action);
-    // The second click of a double click must not confirm what the first one brought up.
-    this.confirm.onclick = (event) => event.detail < 2;
     this.cancel.autofocus = !hasDraft;
     const form = h("form", {},
       h("h2", { id: "dialog-title" }, title),
@@ -41,6 +39,12 @@ export class Dialog {
       event.preventDefault();
       void this.run(submit);
     };
+    // The second click of a double click must not answer what the first one brought up.
+    this.element.addEventListener("click", (event) => {
+      if (event.detail < 2 || !(event.target instanceof HTMLButtonElement)) return;
+      event.preventDefault();
+      event.stopPropagation();
+    }, { capture: true });
     const { signal } = this.lifetime;
     document.addEventListener("keydown", (event) => {
       if (document.querySelector("#login[open]")) return;

@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <boost/algorithm/string/case_conv.hpp>
 #include <boost/algorithm/string/erase.hpp>
+#include <boost/algorithm/string/replace.hpp>
 #include <cstdlib>
 #include <fmt/format.h>
 #include <google/protobuf/util/json_util.h>
@@ -144,7 +145,9 @@ std::string fix_arguments(context& it, const troupepb::ClusterStatus& cluster) {
 void print_finding(context& it, const troupepb::Finding& finding, const std::string& arguments) {
   constexpr std::string_view program = "troupectl ";
   it.out << fmt::format("\n{}: {}\n  {}\n", troupepb::Finding::Severity_Name(finding.severity()),
-                        safe_line(finding.title()), safe_line(finding.advice()));
+                        safe_line(finding.title()),
+                        safe_line(boost::replace_all_copy(finding.advice(), "'troupectl ",
+                                                          "'troupectl" + arguments + " ")));
   for (auto line : finding.commands()) {
     if (line.starts_with(program))
       line.insert(program.size() - 1, arguments);

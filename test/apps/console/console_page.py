@@ -104,6 +104,18 @@ class Page:
 
         self.until(attempt, f"a click on {text!r}")
 
+    def second_click(self, text):
+        """Ends a double click on a button that its first click has brought under the pointer."""
+        self.see("dialog:not([aria-busy=true]) button:enabled", text)
+        position = self.browser.execute_script(
+            "const found = [...document.querySelectorAll('dialog button')]"
+            ".find((each) => each.textContent.startsWith(arguments[0]));"
+            "found.scrollIntoView({block: 'nearest'}); const box = found.getBoundingClientRect();"
+            "return {x: box.x + box.width / 2, y: box.y + box.height / 2}", text)
+        for kind in "mousePressed", "mouseReleased":
+            self.browser.execute_cdp_cmd(
+                "Input.dispatchMouseEvent", {"type": kind, "button": "left", "clickCount": 2, **position})
+
     def field(self, selector):
         self.see(selector)
         return self.browser.find_element(By.CSS_SELECTOR, selector)

@@ -114,6 +114,67 @@ class Console(unittest.TestCase):
         self.page.confirm("Replace it")
         self.assertEqual(self.client.value("/conflict"), b"mine")
 
+    def assert_ignores_second_clicks(self, *buttons):
+        for text in (*buttons, "Cancel"):
+            self.page.second_click(text)
+            # A write would be in flight, or would have closed the dialog.
+            self.assertEqual(len(self.page.texts("dialog:not([aria-busy=true])")), 1, text)
+
+    def test_a_double_click_stops_at_a_new_conflict(self):
+        for opener, action, override, result in (
+            ("Edit", "Save", "Replace it", b"mine"),
+            ("Delete…", "Delete", "Delete it anyway", None),
+            ("Restore this version", "Restore", "Restore anyway", b"first"),
+            ("Create", "Create", "Replace it", b"mine"),
+        ):
+            key = f"/double/{action}"
+            if opener == "Create":
+                self.page.open("keys", key=key)
+                self.page.see(".empty", "This key does not exist")
+            else:
+                for value in "first", action:
+                    self.client.put(key, value)
+                self.open_key(key, action)
+            if action == "Restore":
+                self.page.click("Version 1")
+            self.page.click(opener)
+            if result == b"mine":
+                self.page.fill("textarea", "mine")
+            self.assert_ignores_second_clicks(action)
+            for clicked, theirs in (action, "seen"), (override, "unseen"):
+                self.client.put(key, theirs)
+                self.page.click(clicked, "dialog footer button" if clicked == action else "button")
+                self.page.see_all("dialog .status ins", [theirs])
+            self.assert_ignores_second_clicks(override)
+            self.assertEqual(self.client.value(key), b"unseen")
+            self.page.confirm(override)
+            self.assertEqual(self.client.value(key), result)
+
+    def test_printed_commands_name_the_endpoint(self):
+        for view, parameters, words in (("keys", {"prefix": "/nothing/"}, "put KEY VALUE"),
+                                        ("locks", {}, "lock NAME"), ("leases", {}, "lease grant 60")):
+            for lease in self.client.call("lease/leases").get("leases", []):
+                self.client.call("lease/revoke", **lease)
+            self.page.open(view, **parameters)
+            self.page.see("code", f"troupectl --endpoints={self.members[0].url} {words}")
+
+    def test_commands_on_a_learner_name_the_leader(self):
+        home = Path(self.enterContext(tempfile.TemporaryDirectory()))
+        leader, learner = pair = founding(2, sys.argv[1], home)
+        leader.initial_cluster = f"{leader.name}={leader.peer_url}"
+        self.enterContext(leader)
+        client = Gateway(leader)
+        client.call("cluster/member/add", peerURLs=[learner.peer_url], isLearner=True)
+        learner.arguments = ["--initial-cluster-state=existing"]
+        self.enterContext(learner)
+        self.addCleanup(self.browser.get, "about:blank")
+        client.call("maintenance/alarm", action="ACTIVATE", alarm="CORRUPT", memberID=1)
+        for member in pair:
+            page = Page(self.browser, member)
+            page.open("cluster")
+            page.see("#health pre", f"troupectl --endpoints={leader.url} endpoint hashkv")
+            page.see("#health p", f"'troupectl --endpoints={leader.url} alarm disarm'")
+
     def test_restores_an_old_version_and_a_deleted_key(self):
         for value in ("one", "two", "three"):
             revision = self.client.put("/restore", f"same\n{value}")
@@ -146,6 +207,7 @@ class Console(unittest.TestCase):
         self.client.put("/doomed/late", "v")
         self.page.click("Delete 2 keys")
         self.page.see("dialog", "Nothing was deleted")
+        self.assert_ignores_second_clicks("Delete 3 keys")
         self.assertIsNotNone(self.client.get("/doomed/a"))
         self.page.confirm("Delete 3 keys")
         self.assertIsNone(self.client.get("/doomed/late"))
@@ -413,7 +475,7 @@ class Console(unittest.TestCase):
         try:
             self.page.see("#health", f"{successor.name} is unreachable")
             self.page.see("#health", "cannot tolerate a member failure")
-            self.page.see("#health pre", "troupectl member")
+            self.page.see("#health pre", f"troupectl --endpoints={self.members[0].url} member")
             self.assert_no_markup()
             self.page.open("load")
             self.page.see(".notice", f"No figures from {successor.name}")
@@ -473,6 +535,7 @@ class Console(unittest.TestCase):
         self.page.see_all(".quotas a", ["/team/own/"])
         self.page.open("cluster")
         self.page.see(".notice", '"/team/own/" uses 100%')
+        self.page.see("#health pre", f"troupectl --endpoints={self.members[0].url} --user='{MARKUP}' quota list")
         self.assertNotIn("secret", self.page.texts("main")[0])
         self.page.open("keys", prefix="/team/own/")
         self.page.click("New key")
