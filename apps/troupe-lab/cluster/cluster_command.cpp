@@ -20,8 +20,6 @@ namespace {
 constexpr int timeout_status = 124;
 constexpr int own_failure_status = 125;
 constexpr std::size_t max_shrink_runs = 30;
-constexpr const char* never_connected = "the program never connected to the cluster; it must use "
-                                        "$ETCD_ENDPOINTS, and go test needs -count=1";
 constexpr const char* calm_twice =
   "warning: /calm was called again without /resume, so the tests after the first had no faults";
 constexpr int confirming_runs = 5;
@@ -80,8 +78,9 @@ run_result run_once(const command_options& options, const fault_script& script) 
   }
   if (result.end.is_interrupt && options.is_search)
     throw early_exit{result.end.status, result.end.text};
-  if (result.end.status == 0 && !result.faults.was_connected && options.is_search)
-    throw early_exit{own_failure_status, never_connected};
+  if (result.end.status == 0 && !result.faults.was_connected)
+    throw early_exit{own_failure_status, "the program never connected to the cluster; it must use "
+                                         "$ETCD_ENDPOINTS, and go test needs -count=1"};
   result.last_lines = log.last_lines();
   result.timeline = {fmt::to_string(fmt::join(options.program, " ")),
                      {"program", "member 0", "member 1", "member 2"},
@@ -159,8 +158,6 @@ int run_one_seed(const command_options& options) {
     say(run.end.text);
   else if (run.end.status != 0)
     say("the program failed: " + run.end.text + '\n' + explain(options, run));
-  else if (!run.faults.was_connected)
-    say(std::string{"warning: "} + never_connected);
   else if (options.script && run.faults.scripted != *options.script)
     say("warning: the program ended before the script's last fault");
   else if (tally.total() == 0)

@@ -69,8 +69,8 @@ The program finds the members' URLs in ETCD_ENDPOINTS and ETCDCTL_ENDPOINTS. POS
 $TROUPE_LAB_URL/faults/KIND causes one fault, and returns when it has ended. POST $TROUPE_LAB_URL/calm
 stops the random faults before a test's final checks, and /resume starts them again for the next test.
 
-Exit status: the program's; 124 after --timeout, 125 on a usage error or if the cluster failed, 126 or 127
-if the program cannot be run, 128 plus the number of an interrupting signal.
+Exit status: the program's; 124 after --timeout, 125 on a usage error, if the cluster failed or if the program
+never connected, 126 or 127 if it cannot be run, 128 plus the number of an interrupting signal.
 )";
 
 std::vector<fault_kind> kinds_of(const std::string& text) {

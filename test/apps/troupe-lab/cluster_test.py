@@ -102,7 +102,7 @@ class Command(ClusterCase):
         self.assertNotEqual(first, other)
 
     def test_kills_what_the_program_has_left(self):
-        output = self.lab(0, "--", "sh", "-c", "setsid sh -c 'sleep 600 & echo $! >pid; wait' & "
+        output = self.lab(125, "--", "sh", "-c", "setsid sh -c 'sleep 600 & echo $! >pid; wait' & "
                           "until test -s pid; do sleep 0.1; done")
         self.assertFalse(is_running((self.home / "pid").read_text().strip()))
         self.assertIn("the program never connected", output)
@@ -170,7 +170,7 @@ class Command(ClusterCase):
                          "does:\n  lost_lease: After a closed connection")
 
     def test_draws_the_output_of_a_single_run(self):
-        self.assertIn("42\n", self.lab(0, "--timeline=run.html", "--", "expr", "6", "*", "7"))
+        self.assertIn("42\n", self.lab(0, "--timeline=run.html", "--", "sh", "-c", "etcdctl get a; expr 6 '*' 7"))
         self.assertIn('"42"', (self.home / "run.html").read_text())
 
     def test_a_signal_reaches_the_program_and_ends_a_fault(self):
@@ -206,6 +206,7 @@ class Command(ClusterCase):
             (125, ["--seeds=3"], "name the program"),
             (125, ["go", "test"], "put ' -- ' before the program"),
             (125, ["--timeline=missing/a.html"], "cannot write in"),
+            (125, ["--", "true"], "never connected"),
             (125, ["--seeds=1", "--", "true"], "never connected"),
             (125, ["--seeds=1", "--faults=none", "--", "etcdctl", "get", "a"], "no run met a fault"),
         ]:
