@@ -11,9 +11,9 @@ for password in "$ETCDCTL_PASSWORD" "${RELAY_PASSWORD-unused}"; do
   esac
 done
 
-# add_user NAME PASSWORD. It answers the two prompts, because --interactive=false would read only the first word.
+# add_user NAME PASSWORD
 add_user() {
-  troupectl user get "$1" >/dev/null 2>&1 || printf '%s\n' "$2" "$2" | troupectl user add "$1"
+  troupectl user get "$1" >/dev/null 2>&1 || printf '%s\n' "$2" | troupectl user add "$1" --interactive=false
 }
 
 add_relay_user() {
