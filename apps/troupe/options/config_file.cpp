@@ -456,9 +456,8 @@ settings read_config_file(const std::string& path, problem_list& problems,
                        "the configuration file repeats these keys; the last value counts",
                        {{"keys", reader.repeated}}});
   if (document.ignored_from_line > 0)
-    notices.push_back({log::level::warn,
-                       "only the first YAML document of the configuration file is read",
-                       {{"ignored-from-line", document.ignored_from_line}}});
+    problems.add(document.ignored_from_line,
+                 "a second YAML document would be ignored: join it with the first, or remove it");
   return reader.given;
 }
 

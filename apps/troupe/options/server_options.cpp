@@ -5,6 +5,7 @@
 #include "apps/troupe/flags/default_values.hpp"
 #include "apps/troupe/flags/feature_gates.hpp"
 #include "apps/troupe/flags/flag_field.hpp"
+#include "apps/troupe/flags/security_keys.hpp"
 #include "apps/troupe/options/checks.hpp"
 #include "apps/troupe/options/config_file.hpp"
 #include "apps/troupe/options/log_options.hpp"
@@ -280,6 +281,18 @@ void warn_of_overridden(const settings& flags, const environment& variables,
                        {{"variables", names}}});
 }
 
+/// Reports the security flags and variables that are overridden by a file that does not have them.
+void refuse_ignored_protection(settings ignored, const environment& variables, const settings& file,
+                               problem_list& problems) {
+  auto unused = problem_list::for_check();
+  add_environment(variables, ignored, unused);
+  for (const auto& [name, which] : ignored.flags())
+    if (is_protective(*which) && ignored.differs(*which) && !file.is_set(name))
+      problems.add(0, "--" + name
+                        + " is set as a flag or variable, but only the file counts: move the "
+                          "setting into the file, or remove it");
+}
+
 server_options from_file(const std::string& path, const command_line& line,
                          const environment& variables) {
   auto problems = problem_list::for_file();
@@ -292,6 +305,7 @@ server_options from_file(const std::string& path, const command_line& line,
   server_options result;
   try {
     const auto given = read_config_file(path, problems, notices);
+    refuse_ignored_protection(line.given, variables, given, problems);
     result = evaluate(given, std::move(problems));
   } catch (const option_error& unreadable) {
     if (line.wanted == action::run)

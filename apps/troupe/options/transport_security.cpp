@@ -33,6 +33,11 @@ struct port_flags {
   std::vector<std::string> restrictions() const {
     return {client_cert_auth, crl, allowed_cn, allowed_hostname};
   }
+
+  /// `ca` and the restrictions.
+  std::vector<std::string> verification() const {
+    return {ca, client_cert_auth, crl, allowed_cn, allowed_hostname};
+  }
 };
 
 port_flags client_flags() {
@@ -197,6 +202,17 @@ bool is_plaintext_beyond_this_machine(const url& one) {
   return !one.uses_tls() && !one.is_unix() && one.host != "localhost" && !is_loopback(one.host);
 }
 
+/// Refuses a port that other hosts can reach without the certificate that the flags demand. A
+/// plaintext URL beside a TLS one is taken as intended, as during a move to TLS.
+void require_tls_for_verification(const settings& given, const port_flags& flags,
+                                  const std::vector<url>& listeners) {
+  const auto names = in_use(given, flags.verification());
+  const auto open = std::ranges::find_if(listeners, is_plaintext_beyond_this_machine);
+  if (!names.empty() && open != listeners.end() && std::ranges::none_of(listeners, &url::uses_tls))
+    refuse("--" + names.front() + " cannot protect " + open->to_string()
+           + ", which has no TLS: use an https URL, or remove the flag to admit any " + flags.port);
+}
+
 bool lists_other_members(const settings& given) {
   return given.is_set("initial-cluster")
          && std::ranges::any_of(given.list("initial-cluster"), [&](const std::string& member) {
@@ -231,6 +247,7 @@ std::optional<tls::tls_options> client_tls_of(const settings& given, std::vector
                     urls_of(given, {"listen-client-urls", "listen-client-http-urls"}), notices);
   const auto listeners =
     urls_of(given, {"listen-client-urls", "listen-client-http-urls", "listen-metrics-urls"});
+  require_tls_for_verification(given, flags, listeners);
   const auto secure = std::ranges::find_if(listeners, &url::uses_tls);
   if (secure == listeners.end())
     return std::nullopt;
@@ -251,6 +268,7 @@ std::optional<tls::tls_options> client_tls_of(const settings& given, std::vector
 std::optional<tls::tls_options> peer_tls_of(const settings& given, std::vector<notice>& notices) {
   const auto flags = peer_flags();
   const auto listeners = given.urls("listen-peer-urls");
+  require_tls_for_verification(given, flags, listeners);
   warn_of_plaintext(given, flags, "HTTP", listeners, notices);
   if ((uses_discovery(given) || lists_other_members(given))
       && std::ranges::any_of(listeners, is_plaintext_beyond_this_machine))
@@ -264,9 +282,12 @@ std::optional<tls::tls_options> peer_tls_of(const settings& given, std::vector<n
   auto result = server_options_of(given, flags, listeners, notices);
   if (result.self_signed) {
     // No CA can verify the certificates that the other members create.
-    auto ignored = flags.restrictions();
-    ignored.insert(ignored.end(), {flags.ca, flags.client_certificate, flags.client_key});
-    if (const auto names = in_use(given, ignored); !names.empty())
+    if (const auto names = in_use(given, flags.verification()); !names.empty())
+      refuse("--" + names.front()
+             + " cannot verify peers with --peer-auto-tls: use --peer-cert-file and "
+               "--peer-key-file, or remove the flag to admit any peer");
+    if (const auto names = in_use(given, {flags.client_certificate, flags.client_key});
+        !names.empty())
       notices.push_back(
         warning("these flags are ignored with --peer-auto-tls", {{"flags", names}}));
   } else {

@@ -75,13 +75,23 @@ TEST_F(config_file, takes_durations_in_nanoseconds_or_with_a_unit) {
 }
 
 TEST_F(config_file, silences_flags_and_variables) {
-  auto end = read_file("name: file\n", {"--name=flag", "--cert-file=/c"},
+  auto end = read_file("name: file\n", {"--name=flag", "--data-dir=/d"},
                        {{"ETCD_NAME", "variable"}, {"ETCD_HEARTBEAT_INTERVAL", "abc"}});
   ASSERT_EQ(end.exit_code, 0) << end.error;
   EXPECT_EQ(end.result.server.node.name, "file");
   EXPECT_EQ(
     noted(end.result.server, "these flags are ignored because --config-file is set", "flags"),
-    (std::vector<std::string>{"cert-file", "name"}));
+    (std::vector<std::string>{"data-dir", "name"}));
+}
+
+TEST_F(config_file, refuses_to_drop_a_security_flag_or_variable) {
+  const std::string refusal = "--trusted-ca-file is set as a flag or variable";
+  EXPECT_TRUE(read_file("name: a\n", {"--trusted-ca-file=a"}).error.contains(refusal));
+  EXPECT_TRUE(read_file("name: a\n", {}, {{"ETCD_TRUSTED_CA_FILE", "a"}}).error.contains(refusal));
+  EXPECT_EQ(read_file("name: a\n", {}, {{"ETCD_CLIENT_CERT_AUTH", "false"}}).error, "");
+  EXPECT_EQ(
+    read_file("client-transport-security: {trusted-ca-file: b}\n", {"--trusted-ca-file=a"}).error,
+    "");
 }
 
 TEST_F(config_file, can_be_named_by_a_variable) {

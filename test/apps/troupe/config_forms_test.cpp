@@ -283,12 +283,14 @@ TEST_F(config_forms, warns_of_text_that_does_not_count) {
   EXPECT_THAT(
     noted(options, "the configuration file repeats these keys; the last value counts", "keys"),
     ElementsAre("name (line 2)"));
-  options = options_of("name: a\n---\nname: b\n");
-  EXPECT_EQ(options.node.name, "a");
-  EXPECT_THAT(options.notices.back().message, HasSubstr("only the first YAML document"));
   EXPECT_EQ(options_of("name: a\n---\n").notices.size(), 1U);
   EXPECT_THAT(noted(options_of("# nothing\n"), "the configuration file is empty", "path"),
               ElementsAre(config_path.string()));
+}
+
+TEST_F(config_forms, refuses_a_second_document) {
+  EXPECT_THAT(errors_of("name: a\n---\nclient-transport-security: {trusted-ca-file: a}\n"),
+              ElementsAre(HasSubstr("a second YAML document")));
 }
 
 TEST_F(config_forms, warns_of_keys_that_etcd_ignores) {

@@ -101,6 +101,18 @@ TEST(client_tls, plaintext_urls_with_certificate_flags_warn_and_stay_open) {
                                               HasSubstr("ignoring client cert auth")));
 }
 
+TEST(client_tls, refuses_verification_flags_on_a_reachable_port_without_tls) {
+  for (const std::string flag : {"--trusted-ca-file=a", "--client-cert-auth", "--client-crl-file=r",
+                                 "--client-cert-allowed-cn=x", "--client-cert-allowed-hostname=x"})
+    EXPECT_THAT(read(clients_at("http://10.0.0.1:1", {flag})).error,
+                HasSubstr("cannot protect http://10.0.0.1:1"))
+      << flag;
+  EXPECT_FALSE(
+    accept(clients_at("http://10.0.0.1:1", {"--client-cert-auth=false"})).node.client_tls);
+  const flag_list files{"--cert-file=c", "--key-file=k", "--trusted-ca-file=a"};
+  EXPECT_TRUE(accept(clients_at("http://10.0.0.1:1,https://10.0.0.1:2", files)).node.client_tls);
+}
+
 TEST(client_tls, an_https_metrics_url_uses_the_client_certificate) {
   const auto node =
     accept({"--listen-metrics-urls=https://127.0.0.1:1", "--cert-file=c", "--key-file=k"}).node;
@@ -155,10 +167,22 @@ TEST(auto_tls, given_certificates_win) {
 TEST(auto_tls, still_verifies_clients_but_not_peers) {
   EXPECT_TRUE(accept(clients_at("https://localhost:1", {"--auto-tls", "--trusted-ca-file=a"}))
                 .node.client_tls->client_certificates);
-  const auto flags = https_peers({"--peer-auto-tls", "--peer-client-cert-auth"});
+  const auto flags = https_peers({"--peer-auto-tls"});
   EXPECT_FALSE(accept(flags).node.peer_tls->client_certificates);
-  EXPECT_THAT(warnings_of(flags), ElementsAre("these flags are ignored with --peer-auto-tls",
-                                              StartsWith("peer traffic is not authenticated")));
+  EXPECT_THAT(warnings_of(flags), ElementsAre(StartsWith("peer traffic is not authenticated")));
+}
+
+TEST(peer_tls, refuses_verification_flags_that_would_verify_no_peer) {
+  for (const std::string flag :
+       {"--peer-trusted-ca-file=a", "--peer-client-cert-auth", "--peer-crl-file=r",
+        "--peer-cert-allowed-cn=x", "--peer-cert-allowed-hostname=x"}) {
+    EXPECT_THAT(read(https_peers({"--peer-auto-tls", flag})).error,
+                HasSubstr("cannot verify peers with --peer-auto-tls"))
+      << flag;
+    EXPECT_THAT(read({"--listen-peer-urls=http://10.0.0.1:1", flag}).error,
+                HasSubstr("cannot protect http://10.0.0.1:1"))
+      << flag;
+  }
 }
 
 TEST(tls_protocol, applies_to_both_ports) {
