@@ -41,13 +41,15 @@ void discover_by_srv(const dial::srv_domain& where, node_config& config) {
     const host_and_port target{record.host, record.port};
     const auto addresses = resolve_addresses(target, why);
     const bool is_own = std::ranges::find_first_of(addresses, own_addresses) != addresses.end();
-    if (is_own && record.tls != own->tls)
-      why = "scheme mismatch with the advertised peer URL " + advertised;
-    if (addresses.empty() || (is_own && record.tls != own->tls)) {
-      log::warn("ignoring an SRV record; members that do not ignore it form another cluster",
-                {{"url", record.url()}, {"error", why}});
+    if (is_own && record.tls != own->tls) {
+      log::warn("ignoring an SRV record: scheme mismatch with the advertised peer URL",
+                {{"url", record.url()}, {"advertised", advertised}});
       continue;
     }
+    // The record still counts. Otherwise members that resolve different hosts would each found a
+    // cluster with a quorum of its own.
+    if (addresses.empty())
+      log::warn("failed to resolve URL Host", {{"url", record.url()}, {"error", why}});
     log::info("got bootstrap from DNS for etcd-server", {{"node", record.url()}});
     members.push_back({to_string(target), {record.url()}});
     urls.push_back(record.url());

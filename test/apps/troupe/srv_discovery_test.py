@@ -88,15 +88,23 @@ class Bootstrap(WithDns):
         self.assert_one_cluster([member], {"m1": member_id(f"http://m1.{DOMAIN}:2380", "t")})
         self.assertIn((f"_etcd-server-ssl-blue._tcp.{DOMAIN}", SRV), self.dns.queries)
 
-    def test_skips_unusable_records_of_a_response_that_needs_tcp(self):
-        member = self.member(1)
-        for target in ".", "a,b=c.test", *(f"gone-{number}.{DOMAIN}" for number in range(30)):
+    def test_skips_invalid_records_of_a_response_that_needs_tcp(self):
+        for target in ".", *(f"a,b={number}.{DOMAIN}" for number in range(60)):
             self.dns.add_service(f"_etcd-server._tcp.{DOMAIN}", target, 2380)
+        member = self.member(1)
         self.start([member])
         self.assert_one_cluster([member])
-        self.assertIn("ignoring an SRV record", member.log())
-        self.assertEqual(len({name for name, _ in self.dns.queries if name.startswith("gone-")}), 30)
-        self.assertNotIn("a,b=c", member.log())
+        self.assertNotIn("a,b=", member.log())
+
+    def test_a_founder_counts_a_record_whose_host_does_not_resolve_yet(self):
+        first, second = self.member(1), self.member(2)
+        records = self.dns.records
+        self.dns.records = [record for record in records if record[0] != host_of(second)]
+        first.start()
+        until(lambda: "failed to resolve URL Host" in first.log(), "the first member has read the records")
+        self.dns.records = records
+        self.start([second])
+        self.assert_one_cluster([first, second])
 
     def test_an_added_member_joins_although_its_first_start_fails(self):
         members = [self.member(1), self.member(2)]
