@@ -12,7 +12,8 @@ namespace {
 
 errc log_in(password_job& job, const std::string& password, const password_settings& settings,
             std::int64_t unix_seconds) {
-  if (!job.account || job.account->password_hash.empty()) {
+  // An empty password would admit anyone who knows the user's name.
+  if (!job.account || job.account->password_hash.empty() || password.empty()) {
     std::ignore = hash_password("", settings.bcrypt_cost);
     return errc::auth_failed;
   }

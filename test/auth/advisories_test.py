@@ -50,12 +50,13 @@ class Advisories(AuthCase):
             status = named.with_token(token).over_gateway().status("Auth/UserList")
             self.assertEqual(status, f"HTTP 400 {GATEWAY_COMMON_NAME}")
 
-    def test_cve_2020_15115_empty_password_is_accepted_with_a_warning(self):
+    def test_cve_2020_15115_empty_password_allows_no_login(self):
         root = self.single()
         root.call("Auth/UserAdd", name="empty", password="")
-        self.assertEqual(root.login("empty", "").status("Auth/UserGet", name="empty"), OK)
-        self.assertEqual(root.status("Auth/Authenticate", name="empty", password="x"), LOGIN_FAILED)
-        self.lines_about("empty", lambda line: line["level"] == "warn" and "empty password" in line["msg"])
+        for password in "", "x":
+            self.assertEqual(root.status("Auth/Authenticate", name="empty", password=password), LOGIN_FAILED)
+        root.call("Auth/UserChangePassword", name="empty", password="x")
+        self.assertEqual(root.login("empty", "x").status("Auth/UserGet", name="empty"), OK)
 
     def test_ghsa_vjg6_93fv_qv64_login_of_a_user_without_password_is_refused_and_logged_as_such(self):
         root = self.single()

@@ -3,7 +3,6 @@
 #include "actors/api/service/auth_requests.hpp"
 #include "actors/api/service/watch_ticket.hpp"
 #include "actors/auth/audit_log.hpp"
-#include "actors/runtime/log/log.hpp"
 #include "messages/proto/relay.pb.h"
 #include "storage/auth/auth_commands.hpp"
 #include "storage/requests/request_parser.hpp"
@@ -46,9 +45,6 @@ void auth_calls::start(const call_event& call, const caller_ptr& sender, write_s
     return;
   }
   job.password = std::move(*request.password);
-  if (job.command.has_user_add() && job.password.empty())
-    log::warn("adding a user with an empty password",
-              {{"user-name", job.command.user_add().name()}});
   if (job.command.has_login())
     job.digest = logins_.digest_of(job.command.login().user(), job.password);
   auto error = job.command.has_login() ? prepare_login(job) : errc::none;
