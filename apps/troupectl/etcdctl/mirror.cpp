@@ -8,6 +8,7 @@
 #include <condition_variable>
 #include <ostream>
 #include <thread>
+#include <utility>
 
 namespace troupe::ctl {
 
@@ -30,6 +31,8 @@ const std::vector<flag> make_mirror_flags{
    "User to authenticate as at the destination, in the form name[:password]; prompts if no "
    "password is given"},
   {"dest-password", flag_kind::text, "", "Password for --dest-user, which is then only a name"},
+  {"include-leased", flag_kind::boolean, "false",
+   "Also copy keys that have a lease; their copies never expire", 0, "", true},
 };
 
 namespace {
@@ -114,7 +117,17 @@ private:
     return at == key.npos ? key : std::string{key}.replace(at, prefix_.size(), destination_prefix_);
   }
 
-  void add(const mvccpb::Event& event, pb::TxnRequest& request) const;
+  /// Returns whether the key is left out. A copy has no lease, so it would outlive its owner once
+  /// the mirror stops, and a lock would stay held.
+  bool skips(const mvccpb::KeyValue& kv) {
+    if (kv.lease() == 0 || it_.how.as_etcdctl() || it_.flags().boolean("include-leased"))
+      return false;
+    if (!std::exchange(has_skipped_, true))
+      it_.err << "Skipping keys that have a lease; --include-leased copies them." << std::endl;
+    return true;
+  }
+
+  void add(const mvccpb::Event& event, pb::TxnRequest& request);
   void send(pb::TxnRequest& request);
   void copy(const pb::WatchResponse& response);
 
@@ -124,6 +137,7 @@ private:
   std::string prefix_;
   std::string destination_prefix_;
   int max_operations_;
+  bool has_skipped_ = false;
   reporter reporter_;
 };
 
@@ -140,6 +154,8 @@ std::int64_t mirror::copy_base() {
     auto page = source_.call(request);
     reporter_.expect(reporter_.total() + page.count());
     for (const auto& kv : page.kvs()) {
+      if (skips(kv))
+        continue;
       pb::PutRequest put;
       put.set_key(renamed(kv.key()));
       put.set_value(kv.value());
@@ -154,9 +170,10 @@ std::int64_t mirror::copy_base() {
   }
 }
 
-void mirror::add(const mvccpb::Event& event, pb::TxnRequest& request) const {
+void mirror::add(const mvccpb::Event& event, pb::TxnRequest& request) {
   auto* operation = request.add_success();
-  if (event.type() == mvccpb::Event::PUT) {
+  // A skipped put deletes the copy of the key's earlier value.
+  if (event.type() == mvccpb::Event::PUT && !skips(event.kv())) {
     operation->mutable_request_put()->set_key(renamed(event.kv().key()));
     operation->mutable_request_put()->set_value(event.kv().value());
   } else {

@@ -18,7 +18,7 @@ import unittest
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[2] / "support"))
 
 from deadlines import PATIENCE_SECONDS  # noqa: E402
-from server_process import Server  # noqa: E402
+from server_process import Server, wait_until  # noqa: E402
 
 
 
@@ -316,6 +316,29 @@ class Added(unittest.TestCase):
         self.assertEqual((code, shown.endswith(b"imported 2000 keys\n")), (0, True), shown)
         self.assertRegex(shown, rb"\r\[=* *\] \d+ / \d+ bytes.*\r\x1b\[K")
         self.assertEqual(self.run_client("import", str(path)).stderr, b"")
+
+    def test_a_mirror_makes_no_leased_key_permanent(self):
+        lease = "--lease=" + self.client("lease", "grant", "600").split()[1]
+        for program, flags, expected in ((TROUPECTL, [], ["to/plain"]),
+                                         (TROUPECTL, ["--include-leased"], ["to/changed", "to/lock", "to/plain"]),
+                                         (self.etcdctl, [], ["to/changed", "to/lock", "to/plain"])):
+            def copies():
+                return self.client("get", "--prefix", "to/", "--keys-only").split()
+
+            self.client("del", "--prefix", "")
+            self.client("put", "from/changed", "v")
+            self.client("put", "from/lock", "v", lease)
+            words = ["make-mirror", self.server.address, "--prefix=from/", "--dest-prefix=to/", *flags]
+            with subprocess.Popen([program, *words], env=self.environment, stderr=subprocess.PIPE) as process:
+                try:
+                    wait_until(lambda: "to/changed" in copies(), "the first copy")
+                    self.client("put", "from/changed", "w", lease)
+                    self.client("put", "from/plain", "v")
+                    wait_until(lambda: "to/plain" in copies(), "the changes")
+                finally:
+                    process.kill()
+                self.assertEqual(process.stderr.read().count(b"--include-leased"), len(expected) == 1)
+            self.assertEqual(copies(), expected)
 
     def test_a_mirror_shows_its_progress_on_a_terminal(self):
         for number in range(3):
