@@ -46,7 +46,7 @@ LOADS = (
     # As from kube-apiserver: watched transactions that arrive alone, at every member, and gets of whole objects.
     "kubernetes --duration 20 --rate 300 --renewal-rate 5 --page-rate 1 --connections 3",
     "range --prefix objects/ --total 6000 --value-size 2048 --connections 3 --streams 3 --rate 1000",
-    "kubernetes-nodes --nodes 200 --duration 6",
+    "kubernetes-nodes --nodes 200 --duration 6 --compact-other-keys",
 )
 # A shared build machine may pause a member for a long time.
 SLOW_ELECTIONS = "--election-timeout=5000"

@@ -141,6 +141,7 @@ def rows(seconds: float, scale: float) -> list[Row]:
     # "-" sorts before the digits of a key.
     deletions = (f"put --prefix first/- --total {scaled(100_000)} --key-space 100000 --value-size 8", delete(b"first/"))
     model = f"kubernetes-nodes --nodes {scaled(5000)} --duration {max(3, 150 * seconds * scale):g} --timeout 120"
+    model += " --compact-other-keys"  # those of the warm-up
     kubernetes = f"kubernetes --key-space {scaled(2000)} --duration {2 * seconds}"
     delivered = section("delivered_puts", latency="put_to_the_last_watcher")
     return [

@@ -43,6 +43,7 @@ constexpr std::array all_flags{
   bench_flag{"churn", &settings::churn, 0, "FACTOR", "Factor for the rates of pods and events. At 1, 100,000 nodes start 500 pods and create 2,500 events per second."},
   bench_flag{"speed", &settings::speed, 0, "FACTOR", "Factor for all rates. At 1, a node renews its lease every 10 s, and compactions and each API server's lists of all objects are 5 minutes apart."},
   bench_flag{"random-values", &settings::random_values, 0, "", "Write incompressible values, as with encryption at rest."},
+  bench_flag{"compact-other-keys", &settings::compact_other_keys, 0, "", "Run on a store that has other keys, although the compactions discard their history."},
   bench_flag{"items", &settings::total, 1, "N", "Number of items to pass through the queue. Each takes three calls."},
   bench_flag{"backlog", &settings::keys, 1, "N", "Number of items that wait in the queue."},
   bench_flag{"clients", &settings::clients, 1, "N", "Number of clients. Each has its own connection, lease and watch stream."},
@@ -138,10 +139,9 @@ constexpr std::array kubernetes_flags{
 };
 
 constexpr std::array kubernetes_nodes_flags{
-  preset{"nodes", "5000"},
-  preset{"duration", "300"},
-  preset{"value-size", "5000"},
-  preset{"prefix", "bench/registry/"},
+  preset{"nodes", "5000"},          preset{"duration", "300"},
+  preset{"value-size", "5000"},     preset{"prefix", "bench/registry/"},
+  preset{"compact-other-keys", ""},
 };
 
 constexpr std::array kubernetes_scale_flags{
@@ -152,6 +152,7 @@ constexpr std::array kubernetes_scale_flags{
   preset{"value-size", "10000"},
   preset{"random-values", ""},
   preset{"prefix", "bench/registry/"},
+  preset{"compact-other-keys", ""},
 };
 
 constexpr std::array queue_flags{
@@ -200,13 +201,11 @@ constexpr std::array all_commands{
   command_entry{command::kubernetes, "kubernetes",
                 "Measures a mix of watched compare-and-puts, lease renewals and paged lists.",
                 kubernetes_flags, "  troupe-bench kubernetes --rate 1000 --duration 30\n"},
-  command_entry{
-    command::kubernetes_nodes, "kubernetes-nodes",
-    "Measures a model of a Kubernetes cluster. Compacts the history of the whole store.",
-    kubernetes_nodes_flags, "  troupe-bench kubernetes-nodes --nodes 500 --duration 60\n"},
+  command_entry{command::kubernetes_nodes, "kubernetes-nodes",
+                "Measures a model of a Kubernetes cluster.", kubernetes_nodes_flags,
+                "  troupe-bench kubernetes-nodes --nodes 500 --duration 60\n"},
   command_entry{command::kubernetes_scale, "kubernetes-scale",
-                "Measures a large Kubernetes cluster with its events: 170 KB per node. Compacts "
-                "the whole store.",
+                "Measures a large Kubernetes cluster with its events: 170 KB per node.",
                 kubernetes_scale_flags,
                 "  troupe-bench kubernetes-scale --nodes 1000 --duration 60 --speed 10\n"},
   command_entry{command::queue, "queue",

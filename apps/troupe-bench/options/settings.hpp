@@ -86,6 +86,7 @@ struct settings {
   double churn = 1;
   double speed = 1;
   bool random_values = false;
+  bool compact_other_keys = false;
 
   std::uint64_t clients = 0;
   std::uint64_t quiet_watches = 0, busy_watches = 0; // per client

@@ -14,6 +14,8 @@ outcome run_kubernetes_nodes(const settings& chosen) {
   event_loop loop{chosen};
   const auto servers = connect_all(loop, chosen, api_servers, large_window);
   require_empty_prefix(loop, *servers.front(), chosen.prefix);
+  if (!chosen.compact_other_keys)
+    require_empty_store(loop, *servers.front());
   const auto nodes = static_cast<double>(chosen.nodes);
   watched_resource pods{loop,
                         chosen,

@@ -44,6 +44,8 @@ outcome run_kubernetes_scale(const settings& chosen) {
   event_loop loop{chosen};
   const auto servers = connect_all(loop, chosen, api_servers, large_window);
   require_empty_prefix(loop, *servers.front(), chosen.prefix);
+  if (!chosen.compact_other_keys)
+    require_empty_store(loop, *servers.front());
   progress_job bar;
   loop.add(bar);
   std::deque<watched_resource> resources;

@@ -44,7 +44,7 @@ void require_ok(const stream_end& end, const std::string& what) {
 
 key_count count_keys(event_loop& loop, connection& over, const std::string& prefix) {
   std::string request;
-  encode_count(prefix, mvcc::prefix_end(prefix), request);
+  encode_count(prefix.empty() ? std::string(1, '\0') : prefix, mvcc::prefix_end(prefix), request);
   decoder responses;
   const range_answer* counted = nullptr;
   require_ok(call(loop, over, rpc_method::kv_range, request,
@@ -65,6 +65,12 @@ void compact(event_loop& loop, connection& over, std::int64_t revision) {
 void require_empty_prefix(event_loop& loop, connection& over, const std::string& prefix) {
   if (count_keys(loop, over, prefix).keys > 0)
     throw run_failed("keys with the prefix " + prefix + " exist; delete them or change --prefix");
+}
+
+void require_empty_store(event_loop& loop, connection& over) {
+  if (count_keys(loop, over, "").keys > 0)
+    throw run_failed("the store has other keys, whose history this load would compact; use an "
+                     "empty cluster, or add --compact-other-keys");
 }
 
 } // namespace troupe::bench

@@ -25,4 +25,7 @@ void compact(event_loop& loop, connection& over, std::int64_t revision);
 /// @throws run_failed if a key has `prefix`.
 void require_empty_prefix(event_loop& loop, connection& over, const std::string& prefix);
 
+/// For loads that compact. @throws run_failed if the store has a key.
+void require_empty_store(event_loop& loop, connection& over);
+
 } // namespace troupe::bench

@@ -211,20 +211,34 @@ class WatchAndLease(Load):
         self.assertEqual(self.run_with_lost_keys("lost-items", "queue", "--items", 5)["queue"]["failed"], 5)
 
     def test_node_model_makes_every_scheduled_call(self):
-        result = self.run_bench("kubernetes-nodes", "--nodes", 400, "--value-size", 10, "--duration", 0.5)
+        result = self.run_bench("kubernetes-nodes", "--nodes", 400, "--value-size", 10, "--duration", 0.5,
+                                "--compact-other-keys")
         self.assertEqual((result["pods"]["calls"], result["watches_of_pods"]["writes"]), (8, 6))
         self.assertEqual((result["leases"]["calls"], result["checks"]["lists"]), (20, 6))
         if self.program == TROUPE:
             self.assertIn("streamed_list", result)
 
     def test_scale_model_fills_the_store_and_checks_its_lists(self):
-        result = self.run_bench("kubernetes-scale", "--nodes", 20, "--prefix", "scale/", "--duration", 1, "--speed", 300)
+        result = self.run_bench("kubernetes-scale", "--nodes", 20, "--prefix", "scale/", "--duration", 1, "--speed", 300,
+                                "--compact-other-keys")
         self.assertGreater(result["checks"]["live_bytes"], 20 * 160_000)
         self.assertGreater(result["events"]["calls"], 0)
         self.assertEqual(result["checks_of_pods"]["wrong_lists"], 0)
 
+    def test_models_keep_the_history_of_other_keys(self):
+        with Caller(self.server) as caller:
+            revision = caller.call("KV/Put", key=b"config", value=b"old").header.revision
+            caller.call("KV/Put", key=b"config", value=b"new")
+            for model in "kubernetes-nodes", "kubernetes-scale":
+                done = bench(model, "--nodes", 2, "--duration", 0.1, "--prefix", "beside/",
+                             "--endpoints", self.server.address)
+                self.assertNotEqual(done.returncode, 0)
+                self.assertIn("the store has other keys", done.stderr)
+            self.assertEqual(caller.call("KV/Range", key=b"config", revision=revision).kvs[0].value, b"old")
+
     def test_node_model_detects_lost_objects(self):
-        result = self.run_with_lost_keys("lost-objects", "kubernetes-nodes", "--nodes", 2, "--duration", 0.1)
+        result = self.run_with_lost_keys("lost-objects", "kubernetes-nodes", "--nodes", 2, "--duration", 0.1,
+                                         "--compact-other-keys")
         self.assertEqual((result["checks"]["wrong_lists"], result["checks"]["wrong_counts"]), (6, 3))
         self.assertEqual((result["leases"]["failed"], result["watches_of_pods"]["wrong_final_states"]), (1, 3))
 
