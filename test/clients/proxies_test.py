@@ -55,7 +55,6 @@ class BehindProxy:
     """The cases for every proxy. `address` and `tls` make the test case usable in place of a server."""
 
     language = None  # of the manual's code block
-    documented_address = "10.0.0.10:2379"
 
     def setUp(self):
         self.directory = Path(self.enterContext(tempfile.TemporaryDirectory(prefix="troupe-proxies-")))
@@ -80,10 +79,9 @@ class BehindProxy:
         manual = (SOURCE_ROOT / "docs/operate/proxies.md").read_text()
         (config,) = re.findall(rf"(?s)```{self.language}\n(.*?)```", manual)
         addresses = {f"10.0.0.{number}:2379": upstream for number, upstream in enumerate(upstreams, 1)}
-        addresses |= {f"10.0.0.10:{port}": f"127.0.0.1:{free_port()}" for port in (2379, 2479)}
+        self.address = addresses["10.0.0.10:2379"] = f"127.0.0.1:{free_port()}"
         config = re.sub(r"\d+\.\d+\.\d+\.\d+:\d+", lambda found: addresses[found[0]], config)
         (self.directory / "proxy.conf").write_text(config.replace("/etc/troupe", str(self.directory)))
-        self.address = addresses[self.documented_address]
         with open(self.directory / "log", "wb") as log:
             process = subprocess.Popen([*DIE_WITH_PARENT, *self.command()], cwd=self.directory, stdout=log, stderr=log)
         self.enterContext(process)
@@ -189,18 +187,12 @@ class Nginx(BehindProxy, unittest.TestCase):
         self.assertEqual(caller.call("KV/Range", key=b"k").kvs[0].version, 2600)
 
 
-class HaproxyTcp(BehindProxy, unittest.TestCase):
+class Haproxy(BehindProxy, unittest.TestCase):
     language = "haproxy"
 
     def command(self):
         # Without -n, HAProxy sizes its tables by the limit of open files.
         return [program("haproxy"), "-db", "-n", "1000", "-f", "proxy.conf"]
-
-
-class HaproxyHttp(HaproxyTcp):
-    documented_address = "10.0.0.10:2479"
-    # HAProxy reports such a write as unprocessed, and the manual warns of that.
-    test_a_write_whose_response_is_lost_is_not_repeated = None
 
 
 if __name__ == "__main__":
