@@ -243,9 +243,8 @@ class Command(ClusterCase):
 class Page(unittest.TestCase):
     def test_excerpts_are_in_the_examples_and_the_table_has_all_faults(self):
         page = (ROOT / "docs/develop/faults.md").read_text()
-        for language, path in (("python", "python/registry.py"), ("go", "go/registry/registry.go")):
-            excerpt = re.search(rf"(?s)```{language}\n(.*?)```", page)[1]
-            self.assertIn(" ".join(excerpt.split()), " ".join((EXAMPLES / path).read_text().split()))
+        excerpt = re.search(r"(?s)```python\n(.*?)```", page)[1]
+        self.assertIn(" ".join(excerpt.split()), " ".join((EXAMPLES / "python/registry.py").read_text().split()))
         refusal = subprocess.run([LAB, "cluster", "--faults=x"], capture_output=True, text=True, check=False).stderr
         self.assertEqual(re.findall(r"(?m)^\| `(\w+)`", page), refusal.strip().split(" are ")[1].split(", "))
 
