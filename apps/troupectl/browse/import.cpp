@@ -1,3 +1,4 @@
+#include "actors/client/recipes/wait_queue.hpp"
 #include "apps/troupectl/browse/commands.hpp"
 #include "apps/troupectl/browse/put_batch.hpp"
 #include "apps/troupectl/browse/record_reader.hpp"
@@ -12,8 +13,8 @@
 #include <filesystem>
 #include <fstream>
 #include <istream>
+#include <map>
 #include <ostream>
-#include <set>
 
 namespace troupe::ctl {
 
@@ -21,8 +22,9 @@ namespace {
 
 const std::vector<flag> import_flags{
   {"from-line", flag_kind::integer, "1", "Start at this line of the input, to resume an import"},
-  {"with-leases", flag_kind::boolean, "false",
-   "Attach keys to their leases, and grant the leases that do not exist"},
+  {"with-leases", flag_kind::boolean, "true",
+   "Attach keys to their leases, and grant those that do not exist; false makes the keys "
+   "permanent"},
   {"max-txn-ops", flag_kind::integer, "128",
    "Maximum number of puts per transaction; at most the server's --max-txn-ops"},
 };
@@ -49,13 +51,12 @@ public:
 
 private:
   record_reader make_reader() const;
-  std::optional<exported_key> next_record(record_reader& reader) const;
   bool check_input();
-  void import_all(record_reader& reader);
-  void warn_about_base64(const record_reader& reader);
+  void import_all();
+  void refuse_base64(const record_reader& reader);
   [[noreturn]] void stop(int code, const std::string& problem);
   void import_record(exported_key record, std::int64_t line);
-  bool attach(const exported_key& one, pb::PutRequest& put);
+  void grant_leases();
   void send();
 
   context& it_;
@@ -63,24 +64,18 @@ private:
   bool with_leases_;
   std::int64_t first_line_;
   put_batch batch_;
+  std::map<std::int64_t, std::int64_t> ttls_; // of the leases in batch_
+  record_reader reader_ = make_reader();
+  bool checked_ = false;
   std::atomic<std::int64_t> done_line_; // all up to here is in the store or passed over
   std::int64_t keys_ = 0;
-  std::int64_t expired_ = 0;
-  std::set<std::int64_t> granted_;
+  std::map<std::string_view, std::int64_t> skipped_; // by reason
   progress progress_;
   std::int64_t total_bytes_; // 0: not known
 };
 
 record_reader importer::make_reader() const {
   return {*in_.rdbuf(), first_line_, it_.flags().boolean("base64")};
-}
-
-/// @throws bad_line
-std::optional<exported_key> importer::next_record(record_reader& reader) const {
-  auto record = reader.next();
-  if (record && with_leases_ && record->lease != 0 && !record->ttl_seconds)
-    throw bad_line(R"(a "lease" without its "ttl" cannot be granted)");
-  return record;
 }
 
 /// Parses the whole input and rewinds it, so that a bad line stops the import before the first put.
@@ -92,85 +87,99 @@ bool importer::check_input() {
   auto reader = make_reader();
   progress shown(it_, "bytes checked");
   try {
-    while (next_record(reader))
+    while (reader.next())
       shown.update(reader.bytes_read(), total_bytes_);
   } catch (const bad_line& error) {
     stop(exit_invalid_input, "line " + std::to_string(reader.line()) + ": " + error.what());
   }
   shown.hide();
-  warn_about_base64(reader);
+  refuse_base64(reader);
   if (!in_.seekg(start))
     stop(exit_io, "cannot rewind the input");
   return true;
 }
 
-void importer::warn_about_base64(const record_reader& reader) {
-  progress_.hide();
-  if (reader.suspects_base64())
-    it_.err << "Warning: the keys and values look like base64, as 'etcdctl get -w json' writes "
-               "them, but are imported undecoded; to decode them, delete the imported keys and "
-               "import again with --base64\n";
+void importer::refuse_base64(const record_reader& reader) {
+  if (reader.suspects_base64() && !it_.flags().given("base64"))
+    stop(exit_invalid_input,
+         "the keys and values look like base64, as 'etcdctl get -w json' writes them; decode them "
+         "with --base64, or import them as they are with --base64=false");
 }
 
-/// False if the key went with its lease.
-bool importer::attach(const exported_key& one, pb::PutRequest& put) {
-  if (!with_leases_ || one.lease == 0)
-    return true;
-  if (*one.ttl_seconds == 0)
-    return false;
-  put.set_lease(one.lease);
-  constexpr std::size_t most = 100'000; // a lease that is there is no error, so forgetting is none
-  if (granted_.size() >= most)
-    granted_.clear();
-  if (!granted_.insert(one.lease).second)
-    return true;
-  pb::LeaseGrantRequest grant;
-  grant.set_id(one.lease);
-  grant.set_ttl(*one.ttl_seconds);
-  try {
-    it_.client().call(grant);
-  } catch (const call_failed& error) {
-    if (error.message != "etcdserver: lease already exists")
-      throw;
-  }
-  return true;
+/// Returns why a leased key cannot be imported; empty if it can.
+std::string_view reason_to_skip(const exported_key& record) {
+  if (!record.ttl_seconds)
+    return R"(with a "lease" but no "ttl")";
+  if (*record.ttl_seconds == 0)
+    return "with an expired lease";
+  // It would block the waiters for a holder that has released it, or that uses another cluster.
+  return record.key.ends_with(clients::queue_key("", record.lease)) ? "of locks or elections" : "";
 }
 
 void importer::import_record(exported_key record, std::int64_t line) {
-  pb::PutRequest put;
-  if (!attach(record, put)) {
-    ++expired_;
+  const auto lease = with_leases_ ? record.lease : 0;
+  if (const auto reason = reason_to_skip(record); lease != 0 && !reason.empty()) {
+    ++skipped_[reason];
     return;
   }
+  pb::PutRequest put;
   put.set_key(std::move(record.key));
   put.set_value(std::move(record.value));
+  put.set_lease(lease);
   if (!batch_.takes(put))
     send();
   batch_.add(std::move(put), line);
+  if (lease != 0)
+    ttls_[lease] = *record.ttl_seconds;
+}
+
+void importer::grant_leases() {
+  for (const auto& [id, ttl_seconds] : ttls_) {
+    pb::LeaseGrantRequest grant;
+    grant.set_id(id);
+    grant.set_ttl(ttl_seconds);
+    try {
+      it_.client().call(grant);
+    } catch (const call_failed& error) {
+      if (error.message != "etcdserver: lease already exists")
+        throw;
+    }
+  }
 }
 
 void importer::send() {
-  if (batch_.size() == 1) // alone it may be as large as a server takes
-    it_.client().call(batch_.request().success(0).request_put());
-  else if (batch_.size() > 1)
-    it_.client().call(batch_.request());
-  keys_ += batch_.size();
-  if (batch_.size() > 0)
-    done_line_ = batch_.last_line();
-  batch_.clear();
+  if (!checked_)
+    refuse_base64(reader_);
+  // A lease can expire at any time, also one that an earlier batch has granted.
+  for (int attempts = 3; batch_.size() > 0;) {
+    try {
+      if (batch_.size() == 1) // alone it may be as large as a server takes
+        it_.client().call(batch_.request().success(0).request_put());
+      else
+        it_.client().call(batch_.request());
+      keys_ += batch_.size();
+      done_line_ = batch_.last_line();
+      batch_.clear();
+    } catch (const call_failed& error) {
+      if (error.message != "etcdserver: requested lease not found" || --attempts == 0)
+        throw;
+      grant_leases();
+    }
+  }
+  ttls_.clear();
 }
 
-void importer::import_all(record_reader& reader) {
+void importer::import_all() {
   try {
-    while (auto record = next_record(reader)) {
-      import_record(std::move(*record), reader.line());
-      progress_.update(total_bytes_ > 0 ? reader.bytes_read() : reader.line(), total_bytes_);
+    while (auto record = reader_.next()) {
+      import_record(std::move(*record), reader_.line());
+      progress_.update(total_bytes_ > 0 ? reader_.bytes_read() : reader_.line(), total_bytes_);
     }
     send();
   } catch (const bad_line& error) {
     send();
-    done_line_ = std::max(reader.line(), first_line_) - 1;
-    stop(exit_invalid_input, "line " + std::to_string(reader.line()) + ": " + error.what());
+    done_line_ = std::max(reader_.line(), first_line_) - 1;
+    stop(exit_invalid_input, "line " + std::to_string(reader_.line()) + ": " + error.what());
   }
 }
 
@@ -180,19 +189,16 @@ void importer::stop(int code, const std::string& problem) {
 }
 
 void importer::run() {
-  const bool checked = check_input();
-  auto reader = make_reader();
+  checked_ = check_input();
   try {
-    import_all(reader);
+    import_all();
   } catch (const call_failed& error) {
     stop(exit_error, it_.with_cause(error));
   }
-  if (!checked)
-    warn_about_base64(reader);
   progress_.hide();
   it_.out << "imported " << keys_ << (keys_ == 1 ? " key" : " keys");
-  if (expired_ > 0)
-    it_.out << ", skipped " << expired_ << " with an expired lease";
+  for (const auto& [reason, count] : skipped_)
+    it_.out << ", skipped " << count << ' ' << reason;
   it_.out << '\n';
 }
 
@@ -247,7 +253,7 @@ command import_command() {
     import_keys,
     import_flags,
     "import all.jsonl\n"
-    "import --with-leases < all.jsonl\n"
+    "import < all.jsonl\n"
     "import all.jsonl --from-line=5001\n"
     "import --base64 etcdctl-records.jsonl",
     "Reads standard input if no file is given. Each line is a JSON object with a \"key\", and "
@@ -256,7 +262,7 @@ command import_command() {
     "an\n"
     "error. A file is checked whole before the first put; a pipe is imported up to the bad line.\n"
     "A failed import prints the line to resume from; importing a line twice is harmless.\n"
-    "Leases are ignored without --with-leases.\n"
+    "Keys of locks and elections, and of expired leases or leases without a TTL, are skipped.\n"
     "--base64 reads the output of: etcdctl get --prefix '' -w json | jq -c '.kvs[]'"};
 }
 

@@ -262,11 +262,11 @@ class Added(unittest.TestCase):
         lines = self.run_client("export", f"--rev={revision}").stdout
         self.assertEqual([json.loads(line).get("ttl") for line in lines.splitlines()], [300, 0, None])
         self.client("lease", "revoke", lease)
-        self.assertEqual(self.client("import", stdin=lines), "imported 3 keys\n")
+        self.assertEqual(self.client("import", "--with-leases=false", stdin=lines), "imported 3 keys\n")
         self.assertNotIn("lease", self.objects("get", "k", "-w", "json")[0]["kvs"][0])
         self.client("del", "--prefix", "")
-        for _ in range(2):
-            self.assertEqual(self.client("import", "--with-leases", stdin=lines), "imported 2 keys, skipped 1 with an expired lease\n")
+        for flags in (), ("--with-leases",):
+            self.assertEqual(self.client("import", *flags, stdin=lines), "imported 2 keys, skipped 1 with an expired lease\n")
         self.assertEqual(self.objects("get", "k", "-w", "json")[0]["kvs"][0]["lease"], int(lease, 16))
         self.assertIn("granted with TTL(300s)", self.client("lease", "timetolive", lease))
 

@@ -3,8 +3,12 @@
 import base64
 import gzip
 import json
+import subprocess
 
 from command_case import CommandCase, main
+
+# isort: split
+from server_process import wait_until
 
 KEYS = {"a": "1", "café": "x\r\ny", "empty": ""}
 RECORDS = [{"key": key, "value": value} for key, value in KEYS.items()]
@@ -81,8 +85,6 @@ class Import(CommandCase):
 
     def test_base64_reads_the_records_of_etcdctl(self):
         self.import_file(TEXT)
-        lease = self.ctl("lease", "grant", "300")[0].split()[1]
-        self.ctl("put", "a", "1", f"--lease={lease}")
         for content in ("\n".join(map(json.dumps, self.etcdctl_records())), self.ctl("export", "--base64")[0]):
             self.setUp()
             self.assertEqual(self.import_file(content, "--base64"), ("imported 3 keys\n", ""))
@@ -91,13 +93,38 @@ class Import(CommandCase):
     def test_base64_refuses_plain_text(self):
         self.assertIn('line 1: "key" is not base64', self.import_file(TEXT, "--base64", code=3)[1])
 
-    def test_records_that_look_like_base64_get_one_warning(self):
-        content = b'{"key":"Y29sb3I=","value":"cmVk"}\n{"key":"Zm9v"}\n'
-        for _, error in (self.import_file(content), self.ctl("import", input=content)):
-            self.assertRegex(error, r"\AWarning: .*--base64.*\n\Z")
+    def test_records_that_look_like_base64_are_refused(self):
+        content = b'{"key":"Y29sb3I=","value":"cmVk"}\n' * 2 + b'{"key":"Zm9v"}\n'
+        for _, error in (self.import_file(content, code=3), self.ctl("import", input=content, code=3)):
+            self.assertRegex(error, r"--base64=false\nno lines were imported")
+        self.assertEqual(self.stored(), {})
+        self.import_file(content, "--base64=false")
         self.assertEqual(self.stored(), {"Y29sb3I=": "cmVk", "Zm9v": ""})
 
-    def test_words_that_are_valid_base64_get_no_warning(self):
+    def test_leased_keys_keep_their_leases_and_locks_are_skipped(self):
+        lease = self.ctl("lease", "grant", "300")[0].split()[1]
+        for key in "service", f"lock/{int(lease, 16):x}":
+            self.ctl("put", key, "up", f"--lease={lease}")
+        exported, without_ttl = self.ctl("export")[0], "\n".join(map(json.dumps, self.etcdctl_records()))
+        self.ctl("lease", "revoke", lease)
+        self.assertEqual(self.import_file(without_ttl, "--base64")[0],
+                         'imported 0 keys, skipped 2 with a "lease" but no "ttl"\n')
+        self.assertEqual(self.import_file(exported)[0], "imported 1 key, skipped 1 of locks or elections\n")
+        self.assertRegex(self.ctl("lease", "timetolive", lease, "--keys")[0], r"TTL\(300s\).*\[service\]")
+        self.import_file(exported, "--with-leases=false")
+        self.assertEqual([record.get("lease") for record in self.etcdctl_records()], [None, None])
+
+    def test_a_lease_that_ends_during_an_import_is_granted_again(self):
+        line = '{"key":"%s","lease":"7b","ttl":300}\n'
+        command = [self.troupectl, f"--endpoints={self.server.address}", "import", "--max-txn-ops=1"]
+        with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as importing:
+            print(line % "a" + line % "b", file=importing.stdin, flush=True)
+            wait_until(self.stored, "the first key")
+            self.ctl("lease", "revoke", "7b")
+            self.assertEqual(importing.communicate()[0], "imported 2 keys\n")
+        self.assertEqual([record["lease"] for record in self.etcdctl_records()], [0x7b])
+
+    def test_words_that_are_valid_base64_are_imported(self):
         for content in ('{"key":"user","value":"root"}', '{"key":"Zm9v","value":"plain text"}'):
             self.assertEqual(self.import_file(content), ("imported 1 key\n", ""))
 
