@@ -46,6 +46,29 @@ class Protection(ProtectionCase):
         self.backup("verify")
         self.assertEqual(self.value(self.restored()), b"after")
 
+    def test_only_an_explicit_keep_shortens_the_retention(self):
+        member = self.running_troupe()
+        clock = SteppedClock(self.home / "clock")
+
+        def record_on_day(day, *flags):
+            clock.set_offset(day * 86400)
+            recorder = self.record([member], "--interval=10ms", *flags,
+                                   command=["unshare", "-UrT", f"--boottime={day * 86400}", *clock.command])
+            recorder.wait_for_log("stored a base")
+            return recorder
+
+        for day, flags in (0, ["--keep=30d"]), (10, []), (20, []):
+            recorder = record_on_day(day, *flags)
+            recorder.stop()
+            self.assertRegex(recorder.log(), r"keep-seconds\D+2592000\b")
+        bases = self.bases()
+        self.assertEqual(len(bases), 3)
+        for day, flags, oldest in (41, [], bases[1]), (42, ["--keep=7d"], bases[2]):
+            recorder = record_on_day(day, *flags)
+            recorder.wait_for_log("removed expired files")
+            recorder.stop()
+            self.assertEqual(self.bases()[0], oldest)
+
     def test_sigterm_stores_the_last_writes(self):
         member = self.running_troupe()
         recorder = self.record([member], "--interval=30s")

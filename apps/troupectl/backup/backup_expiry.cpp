@@ -1,6 +1,17 @@
 #include "apps/troupectl/backup/backup_expiry.hpp"
 
+#include <algorithm>
+
 namespace troupe::ctl {
+
+std::chrono::milliseconds stored_retention(const troupepb::SegmentHeader& last,
+                                           std::int64_t now_ms) {
+  using std::chrono::days, std::chrono::milliseconds;
+  if (last.keep_ms() > 0)
+    return milliseconds{last.keep_ms()};
+  const milliseconds age{now_ms - last.oldest_base().first_time_ms()};
+  return std::max(days{7}, std::chrono::ceil<days>(age));
+}
 
 const troupepb::BackupBase& oldest_kept_base(const backup_catalog& catalog, std::int64_t since_ms,
                                              std::int64_t unmeasured_ms) {

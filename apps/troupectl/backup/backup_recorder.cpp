@@ -5,7 +5,7 @@
 #include "actors/runtime/log/log.hpp"
 #include "actors/runtime/sleep_until.hpp"
 #include "apps/troupectl/backup/background_job.hpp"
-#include "apps/troupectl/backup/backup_catalog.hpp"
+#include "apps/troupectl/backup/backup_expiry.hpp"
 #include "apps/troupectl/backup/retention_keeper.hpp"
 #include "apps/troupectl/backup/time_selection.hpp"
 #include "apps/troupectl/backup/volume_record.hpp"
@@ -373,7 +373,8 @@ private:
       base_due_ = {};
     }
     if (!std::exchange(healthy_, true))
-      log::info("the backup is up to date", {{"revision", last_.position().revision()}});
+      log::info("the backup is up to date", {{"revision", last_.position().revision()},
+                                             {"keep-seconds", last_.keep_ms() / 1000}});
   }
 
   /// Starts or extends a pause if the changes of this segment are a few intervals late.
@@ -409,6 +410,7 @@ private:
       *header.mutable_oldest_base() = header.base();
     else if (retention_.oldest_base().first_segment() > header.oldest_base().first_segment())
       *header.mutable_oldest_base() = retention_.oldest_base();
+    header.set_keep_ms(settings_.keep.value_or(stored_retention(header, header.time_ms())).count());
     trim_clock(clock_, header.oldest_base().first_time_ms());
     *header.mutable_clock() = clock_;
   }

@@ -13,9 +13,10 @@ struct recorder_settings {
   std::string location;
   std::chrono::milliseconds interval;
   std::chrono::milliseconds base_interval;
-  std::chrono::milliseconds keep;
   age::keyring keys;
   accepted_cluster accepted = {};
+  /// Replaces the retention that the backup has stored.
+  std::optional<std::chrono::milliseconds> keep = {};
 
   /// Opens the backup for one thread. `stop` cancels its I/O.
   backup_files open_files(const std::stop_token& stop) const {

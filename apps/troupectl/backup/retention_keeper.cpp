@@ -14,16 +14,15 @@ bool retention_keeper::is_due() const {
 void retention_keeper::start(const troupepb::SegmentHeader& last,
                              const troupepb::BackupClock& clock, std::int64_t now_ms) {
   constexpr int expiry_intervals = 60;
-  due_ = std::chrono::steady_clock::now()
-         + std::min(expiry_intervals * settings_.interval, settings_.keep);
+  const auto keep = settings_.keep.value_or(stored_retention(last, now_ms));
+  due_ = std::chrono::steady_clock::now() + std::min(expiry_intervals * settings_.interval, keep);
   expiry_job_ = background_job<expiry_result>{
-    [this, last, now_ms, unmeasured_ms = clock.unmeasured_ms()](std::stop_token stop) {
+    [this, last, keep, now_ms, unmeasured_ms = clock.unmeasured_ms()](std::stop_token stop) {
       auto files = settings_.open_files(stop);
       const auto catalog = read_catalog(files);
       if (catalog.spans.empty() || catalog.tail.header.base().span() != last.base().span())
         return expiry_result{last.oldest_base()};
-      const auto& oldest =
-        oldest_kept_base(catalog, now_ms - settings_.keep.count(), unmeasured_ms);
+      const auto& oldest = oldest_kept_base(catalog, now_ms - keep.count(), unmeasured_ms);
       return expiry_result{oldest, expire_before(files, catalog, oldest)};
     }};
   if (!merge_job_.is_pending())

@@ -23,7 +23,8 @@ const std::vector<flag> backup_run_flags{
   {"base-interval", flag_kind::text, "6h", "Time between full copies of the store"},
   encrypt_to_flag,
   {"interval", flag_kind::text, "1s", "Time between writes of changes"},
-  {"keep", flag_kind::text, "7d", "How long a moment stays restorable"},
+  {"keep", flag_kind::text, "",
+   "How long a moment stays restorable (default: the backup's stored value, at first 7d)"},
   {"listen-metrics", flag_kind::text, "", "Address for /metrics over HTTP, as [HOST]:PORT"},
   {"to", flag_kind::text, "", "Location of the backup: a directory or s3://BUCKET/PREFIX"},
 };
@@ -64,8 +65,9 @@ private:
 
 recorder_settings recorder_settings_of(const context& it) {
   recorder_settings settings{backup_location(it, "to"), period_flag(it, "interval"),
-                             period_flag(it, "base-interval"), period_flag(it, "keep"),
-                             keyring_of(it.flags())};
+                             period_flag(it, "base-interval"), keyring_of(it.flags())};
+  if (it.flags().given("keep"))
+    settings.keep = period_flag(it, "keep");
   if (settings.interval > std::chrono::hours{1})
     throw command_failed(exit_bad_arguments, "--interval must be at most 1h");
   if (it.flags().given("accept-cluster"))

@@ -22,7 +22,7 @@ spec:
       containers:
         - name: backup
           image: troupe
-          command: [troupectl, backup, run, "--to=$(BACKUP_TO)", --keep=7d, "--listen-metrics=0.0.0.0:2382"]
+          command: [troupectl, backup, run, "--to=$(BACKUP_TO)", "--listen-metrics=0.0.0.0:2382"]
           # BACKUP_TO, ETCDCTL_* and AWS_*.
           envFrom:
             - secretRef: {name: troupe-backup}
