@@ -100,6 +100,10 @@ export_report export_snapshot(const std::string& backup_path, const std::string&
 
   staged_file output{snapshot_path};
   auto report = write_snapshot(reader, output, options);
+  if (report.content.v2_nodes > 0 && !options.drop_v2)
+    throw storage::storage_error{errc::data_foreign,
+                                 "the backup has keys of the v2 API, which an etcd snapshot cannot "
+                                 "hold; copy them through that API, and pass --drop-v2"};
   report.kv_hash = hash_kv(output.staging_path(), std::nullopt, pass_reporter(options)).hash;
   output.commit();
   return report;

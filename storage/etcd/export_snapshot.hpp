@@ -19,6 +19,8 @@ struct export_options {
   /// The version that `etcdutl snapshot status` shows. Empty: none, as in the files of etcd 3.5 and
   /// earlier.
   std::string_view storage_version = {};
+  /// Lets `export_snapshot` convert a backup that has v2 data, which etcd's format cannot hold.
+  bool drop_v2 = false;
 };
 
 struct export_report {

@@ -4,6 +4,7 @@
 #include "storage/backup/backup_format.hpp"
 #include "storage/etcd/import_check.hpp"
 #include "storage/etcd/import_plan.hpp"
+#include "storage/etcd/migration_fence.hpp"
 #include "storage/etcd/plain_records.hpp"
 #include "storage/mvcc/event_sequence.hpp"
 #include "storage/mvcc/lease_key.hpp"
@@ -26,18 +27,23 @@ void inspect_source(const database& from, const import_options& options, import_
     if (std::ranges::find(bucket::all, name) == std::end(bucket::all))
       report.unknown_buckets.push_back(std::move(name));
   report.cluster_version = from.find(bucket::cluster, cluster_version_key).value_or("");
+  std::vector<std::uint64_t> corrupt;
   for (auto records = from.pages().open(bucket::alarm); records.next();) {
     const auto alarm = decode_alarm(records.key());
     if (!alarm)
       from.file().fail_damaged("cannot decode an alarm");
-    if (alarm->type == alarm_record::corrupt && !options.ignore_corrupt_alarm)
-      throw storage::storage_error{
-        errc::data_damaged,
-        from.file().path()
-          + " has a CORRUPT alarm: the etcd members disagreed about their data; use a member that "
-            "is known to be good, and pass --ignore-corrupt-alarm"};
+    if (alarm->type == alarm_record::corrupt)
+      corrupt.push_back(alarm->member.value);
     report.alarms.push_back(*alarm);
   }
+  if (is_migration_fence(corrupt))
+    std::erase_if(report.alarms, [](const auto& one) { return one.type == alarm_record::corrupt; });
+  else if (!options.ignore_corrupt_alarm)
+    throw storage::storage_error{
+      errc::data_damaged,
+      from.file().path()
+        + " has a CORRUPT alarm: the etcd members disagreed about their data; use a member that "
+          "is known to be good, and pass --ignore-corrupt-alarm"};
 }
 
 /// Writes the records of the file into the engine, in batches.

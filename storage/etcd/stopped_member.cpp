@@ -27,17 +27,32 @@ std::string existing_database(const std::string& data_dir) {
   return path.string();
 }
 
-/// The highest index of a database that was received from the leader; 0 if there is none.
-std::uint64_t newest_received_database(const std::filesystem::path& directory) {
-  std::uint64_t newest = 0;
+struct snap_file {
+  std::uint64_t index = 0;
+  std::string path;
+};
+
+/// The file named [TERM-]INDEX`suffix` with the highest index; empty if there is none.
+snap_file newest_file(const std::filesystem::path& directory, std::string_view suffix) {
+  snap_file newest;
   std::error_code error;
   for (std::filesystem::directory_iterator found{directory, error}, end; !error && found != end;
-       found.increment(error))
-    if (const auto name = found->path().filename().string(); name.ends_with(".snap.db"))
-      newest = std::max(newest, parse_file_number(name.substr(0, name.find('.'))).value_or(0));
+       found.increment(error)) {
+    const auto name = found->path().filename().string();
+    const auto index = parse_file_number(name.substr(name.find('-') + 1, 16)).value_or(0);
+    if (name.ends_with(suffix) && index > newest.index)
+      newest = {index, found->path().string()};
+  }
   if (error)
     throw storage_error{errc::io_error, directory.string() + ": " + error.message()};
   return newest;
+}
+
+/// A Raft snapshot holds the v2 store as JSON, with the clients' keys below /1.
+bool holds_v2_keys(const input_file& raft_snapshot) {
+  std::string bytes;
+  raft_snapshot.append(0, raft_snapshot.size(), bytes);
+  return bytes.contains(R"("Path":"/1/)");
 }
 
 /// A removed member's database is consistent with its WAL, but lacks the cluster's later writes.
@@ -70,12 +85,13 @@ stopped_member::stopped_member(const std::string& data_dir, const std::string& w
                           + std::to_string(index)
                           + "; start etcd once and stop it cleanly, or take a snapshot" + note};
   };
-  if (const auto index = newest_received_database(snap_directory(data_dir));
+  if (const auto index = newest_file(snap_directory(data_dir), ".snap.db").index;
       index > consistent_index_)
     refuse("member/snap holds a newer one that ends", index);
+  const auto v2_store = newest_file(snap_directory(data_dir), ".snap");
   const auto log = read_wal(
     wal_dir.empty() ? (std::filesystem::path{data_dir} / "member" / "wal").string() : wal_dir,
-    consistent_index_);
+    consistent_index_, v2_store.index);
   refuse_removed(source, log.member, data_dir);
   if (log.first_write)
     refuse("the WAL holds writes that it lacks, the first", *log.first_write,
@@ -87,6 +103,8 @@ stopped_member::stopped_member(const std::string& data_dir, const std::string& w
     refuse("the WAL is incomplete or is another member's: it ends", log.last_index);
   member_ = log.member;
   cluster_ = log.cluster;
+  has_v2_keys_ =
+    log.has_v2_write || (v2_store.index > 0 && holds_v2_keys(input_file{v2_store.path}));
 }
 
 } // namespace troupe::etcd

@@ -40,12 +40,18 @@ public:
     return cluster_size_;
   }
 
+  /// Whether the v2 store, which the database lacks, has had a key since etcd last saved it.
+  bool has_v2_keys() const {
+    return has_v2_keys_;
+  }
+
 private:
   const input_file lock_;
   member_id member_;
   cluster_id cluster_;
   std::uint64_t consistent_index_ = 0;
   std::uint64_t cluster_size_ = 0;
+  bool has_v2_keys_ = false;
 };
 
 } // namespace troupe::etcd

@@ -172,6 +172,9 @@ private:
     summary_.last_index = index;
     if (!summary_.first_write && index > applied_index_ && is_write(request))
       summary_.first_write = index;
+    // A v2 request has its method and path in the fields 2 and 3. Clients' keys are below /1.
+    if (const auto v2 = parse(request); v2 && v2->bytes[3].starts_with("/1/"))
+      summary_.has_v2_write |= v2->bytes[2] == "PUT" || v2->bytes[2] == "POST";
   }
 
   const std::uint64_t applied_index_;
@@ -189,10 +192,11 @@ std::optional<std::uint64_t> parse_file_number(std::string_view digits) {
   return number;
 }
 
-wal_summary read_wal(const std::string& directory, std::uint64_t applied_index) {
+wal_summary read_wal(const std::string& directory, std::uint64_t applied_index,
+                     std::uint64_t v2_index) {
   const auto files = list_wal_files(directory);
   auto first = files.size() - 1;
-  while (first > 0 && files[first].first_index > applied_index)
+  while (first > 0 && files[first].first_index > std::min(applied_index, v2_index))
     --first;
   if (files[first].first_index > applied_index && files[first].first_index - applied_index > 1)
     throw storage_error{errc::data_outdated, "the WAL in " + directory + " starts at index "

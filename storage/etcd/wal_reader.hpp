@@ -19,13 +19,17 @@ struct wal_summary {
   std::uint64_t snapshot_index = 0;
   /// The first entry after the given index that may change keys, leases or auth, committed or not.
   std::optional<std::uint64_t> first_write;
+  /// Whether any entry that was read sets a key of the v2 API.
+  bool has_v2_write = false;
 };
 
-/// Reads the WAL files in `directory` that can hold entries after `applied_index`, and verifies
-/// their checksums. A torn record at the end of the last file ends the log, as it does for etcd.
-/// @throws storage_error data_foreign if there is no WAL, data_outdated if it starts after that
-/// index; data_damaged, io_error.
-wal_summary read_wal(const std::string& directory, std::uint64_t applied_index);
+/// Reads the WAL files in `directory` that can hold entries after `applied_index` or after
+/// `v2_index`, at which etcd last saved its v2 store, and verifies their checksums. A torn record
+/// at the end of the last file ends the log, as it does for etcd.
+/// @throws storage_error data_foreign if there is no WAL, data_outdated if it starts after
+/// `applied_index`; data_damaged, io_error.
+wal_summary read_wal(const std::string& directory, std::uint64_t applied_index,
+                     std::uint64_t v2_index);
 
 /// Returns the number that 16 hexadecimal digits in a file name stand for.
 std::optional<std::uint64_t> parse_file_number(std::string_view digits);

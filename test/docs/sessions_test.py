@@ -225,7 +225,7 @@ class Session(unittest.TestCase):
         self.replace_server(ETCD)
         for value in ("hello", "bonjour"):
             self.run_step(Step(f"troupectl --endpoints=127.0.0.1:2379 put greeting {value}", ["OK"]))
-        self.assertEqual(self.run_page("docs/operate/migration.md"), 4)
+        self.assertEqual(self.run_page("docs/operate/migration.md"), 3)
 
     def test_v2(self):
         self.assertEqual(self.run_page("docs/develop/v2.md"), 4)

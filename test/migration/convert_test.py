@@ -65,9 +65,9 @@ class Convert(MigrationCase):
         self.assertEqual(done.returncode, 0, done)
         return done.stdout
 
-    def move_to_etcd(self, root=False):
+    def move_to_etcd(self, *flags, root=False):
         """Converts backup.db, and returns a client of an etcd that is restored from it and has the printed hash."""
-        self.output = self.ctl(*CONVERT, "backup.db", "etcd.db")
+        self.output = self.ctl(*CONVERT, "backup.db", "etcd.db", *flags)
         self.assertEqual(stat.S_IMODE((self.home / "etcd.db").stat().st_mode), 0o600)
         self.assertFalse((self.home / "etcd.db.part").exists())
         self.etcd_tool("status", "etcd.db")
@@ -155,7 +155,7 @@ class Convert(MigrationCase):
     def assert_serves_fixture(self, name, root):
         subprocess.run(["tar", "--no-same-owner", "-xJf", FIXTURES / f"{name}.tar.xz", "-C", self.home], check=True)
         expected = json.loads((self.home / "contents.json").read_text())
-        etcd = self.move_to_etcd(root)
+        etcd = self.move_to_etcd(root=root)
         for revision, result in expected["ranges"].items():
             status, response = etcd.send("KV/Range", **ALL_KEYS, revision=int(revision))
             if status == OK:
@@ -177,14 +177,15 @@ class Convert(MigrationCase):
         alice = etcd.login("alice", "new password of alice")
         self.assertEqual([alice.status("KV/Put", key=key) for key in (b"alice", b"shared")], [OK, DENIED])
 
-    def test_reports_v2_data_and_alarms_as_left_out(self):
+    def test_leaves_out_alarms_and_only_on_request_v2_data(self):
         troupe = self.source("--enable-v2")
         request = urllib.request.Request(f"{self.member.url}/v2/keys/dir/key", b"value=1", method="PUT")
         urllib.request.urlopen(request, timeout=TIMEOUT_SECONDS).close()
         troupe.call("Maintenance/Alarm", action="ACTIVATE", alarm="NOSPACE", memberID=0xAB)
         self.save()
-        etcd = self.move_to_etcd()
-        self.assertIn("Warning: 2 nodes of the v2 API", self.output)
+        self.assertIn("--drop-v2", self.ctl(*CONVERT, "backup.db", "etcd.db", code=1))
+        self.assertEqual(list(self.home.glob("etcd.db*")), [])
+        etcd = self.move_to_etcd("--drop-v2")
         self.assertIn("Warning: the NOSPACE alarm of member ab", self.output)
         self.assertEqual(etcd.status("KV/Put", key=b"a"), OK)
 

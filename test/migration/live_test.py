@@ -73,7 +73,7 @@ class Case(MigrationCase):
             load.wait_for_compaction()
         for run in reversed(runs):
             output = run.finish("y\n" * 3)
-            self.assertIn("1. Stop every etcd member", output)
+            self.assertRegex(output, "1. Stop every etcd member.*kill -9")
             self.assertNotIn(password_of("root"), output)
         self.assertIn(FENCED, load.error())
         # The fence would hide the write permissions.
@@ -110,7 +110,7 @@ class Quick(Case):
         self.assertEqual(self.caller(etcd).status("KV/Put", key=b"k"), OK)
 
     def test_rejects_conflicting_flags(self):
-        for flags in (["--yes"], ["--live", "directory"], ["--live", "--save-snapshot=file"],
+        for flags in (["--fence-timeout=1s"], ["--live", "directory"], ["--live", "--save-snapshot=file"],
                       ["--live", "--bump-revision=1", "--mark-compacted"], ["--live", "--fence-timeout=0s"]):
             self.assertRegex(self.ctl("migrate", *flags, code=BAD_ARGUMENTS), "--live|must be positive")
 

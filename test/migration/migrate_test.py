@@ -11,16 +11,18 @@ import shlex
 import signal
 import subprocess
 import threading
+import urllib.request
 
 from migration_case import ENVIRONMENT, TIMEOUT_SECONDS, TROUPE, TROUPECTL, MigrationCase, main, member_flags
 
 # isort: split
-from auth_client import password_of, prefix
+from auth_client import OK, password_of, prefix
 from pausing_proxy import pausing_proxy
 from pki import Authority
 from server_process import ETCD, ServerFailed, free_port
 
 ROOT = f"--user=root:{password_of('root')}"
+FENCED = "DATA_LOSS etcdserver: corrupt cluster"
 INTERRUPTED, BAD_ARGUMENTS = 5, 128
 
 
@@ -91,6 +93,40 @@ class RunningCluster(Case):
                 self.assertEqual(list(self.home.glob("kept.db*")), [])
         self.migrate(endpoints([etcd]), ROOT)
 
+    def test_leaves_etcd_fenced_and_can_be_repeated(self):
+        etcd = self.etcd()
+        caller = self.caller(etcd)
+        lift, _ = printed_commands(self.migrate(endpoints([etcd])))
+        self.assertEqual(caller.status("KV/Put", key=b"k"), FENCED)
+        self.assertNotIn("alarm of etcd member", self.migrate(endpoints([etcd]), "--data-dir=again"))
+        with pausing_proxy(etcd.address, lambda: caller.call("Auth/RoleAdd", name="new")) as address:
+            self.ctl("migrate", f"--endpoints={address}", *member_flags(self.target), "--data-dir=failed", code=1)
+        self.assertEqual(caller.status("KV/Put", key=b"k"), FENCED)
+        self.ctl(*lift[1:])
+        self.assertEqual(caller.status("KV/Put", key=b"k"), OK)
+
+    def test_asks_at_a_terminal_before_it_fences(self):
+        etcd = self.etcd()
+        ours, theirs = pty.openpty()
+        for descriptor in (ours, theirs):
+            self.addCleanup(os.close, descriptor)
+        for answer, code, status in ((b"n\n", 1, OK), (b"y\n", 0, FENCED)):
+            os.write(ours, answer)
+            done = subprocess.run([TROUPECTL, "migrate", endpoints([etcd]), *member_flags(self.target)],
+                                  env=ENVIRONMENT, stdin=theirs, stdout=subprocess.DEVNULL, stderr=theirs, check=False)
+            self.assertEqual((done.returncode, self.caller(etcd).status("KV/Put", key=b"k")), (code, status))
+
+    def test_leaves_out_v2_keys_only_on_request(self):
+        etcd = self.etcd("--enable-v2")
+        self.ctl(*printed_commands(self.migrate(endpoints([etcd]), "--data-dir=no-v2-keys"))[0][1:])
+        urllib.request.urlopen(urllib.request.Request(f"{etcd.url}/v2/keys/k", b"value=v", method="PUT")).close()
+        for flags in ([], ["--live", "--yes"]):
+            self.assertIn("--drop-v2", self.migrate(endpoints([etcd]), *flags, code=1))
+        self.migrate(endpoints([etcd]), "--drop-v2", "--data-dir=running")
+        self.stop(etcd)
+        self.assertIn("--drop-v2", self.migrate(etcd.data_dir, code=1))
+        self.migrate(etcd.data_dir, "--drop-v2")
+
     def test_tolerates_reads_logins_and_a_compaction(self):
         etcd = self.etcd()
         root = self.caller(etcd).enable_auth()
@@ -143,7 +179,7 @@ class RunningCluster(Case):
         output = self.ctl("migrate", endpoints(sources), "--save-snapshot", first.directory / "a;b.db", *flags)
         self.assertEqual(output.count("the hash matches"), 3)
         self.assertIn("v2", output)
-        *restores, start = printed_commands(output)
+        _, *restores, start = printed_commands(output)
         self.assertEqual(start[:3], ["troupe", "--name=m1", "--data-dir=it's $HOME"])
         (self.home / "it's $HOME").rename(first.data_dir)
         for member, restore in zip(others, restores, strict=True):
@@ -208,7 +244,7 @@ class StoppedMember(Case):
         self.start(self.target)
         self.assert_serves(self.target, b"k", b"only in the WAL")
 
-    def test_members_get_one_cluster_id_only_from_equal_states(self):
+    def test_a_stale_member_needs_consent_and_gets_another_cluster_id(self):
         sources, members = self.cluster(ETCD, "etcd", 3), self.cluster(TROUPE, "new", 3)
         self.start(*sources)
         self.caller(sources[2]).call("KV/Put", key=b"k", value=b"old")
@@ -219,24 +255,37 @@ class StoppedMember(Case):
         for source in sources[:2]:
             self.stop(source)
         self.assert_short_form_is_refused(sources[0].data_dir)
-        self.assertIn("the new cluster has one", self.migrate(sources[0].data_dir))
+        stale, current = sources[2].data_dir, sources[0].data_dir
+        for flags in ([], [stale], member_flags(members[0])):
+            self.assertIn("1 of etcd's 3 voting members", self.migrate(stale, *flags, code=1))
+        self.migrate(stale, "--accept-minority", "--data-dir=accepted")
+        self.assertIn("the new cluster has one", self.migrate(stale, current))
+        self.start(self.target)
+        self.assert_serves(self.target, b"k", b"new")
 
-        def cluster_id(source, member, *flags):
-            output = self.ctl("migrate", source.data_dir, *member_flags(member), *flags)
+        def cluster_id(member, *arguments):
+            output = self.ctl("migrate", *member_flags(member), *arguments)
             return re.search(r"of cluster (\w+)", output)[1]
 
-        ids = [cluster_id(source, member) for source, member in zip([*sources[:2], sources[0]], members, strict=True)]
-        self.assertEqual(len(set(ids)), 1)
-        self.assertNotIn(cluster_id(sources[2], members[2], "--data-dir=stale"), ids)
+        ids = {cluster_id(members[0], current), cluster_id(members[1], sources[1].data_dir),
+               cluster_id(members[2], current, stale)}
+        self.assertEqual(len(ids), 1)
+        self.assertNotIn(cluster_id(members[2], stale, "--data-dir=stale"), ids)
         self.start(*members)
         self.assert_serves(members[2], b"k", b"new")
         self.ctl("snapshot", "save", "troupe.db", endpoints(members[:1]))
         self.assertIn("the source had 3 members", self.ctl("snapshot", "restore", "troupe.db"))
 
+    def test_refuses_the_directories_of_two_clusters(self):
+        sources = self.etcd(), self.etcd(name="other")
+        for source in sources:
+            self.caller(source).call("KV/Put", key=b"k")
+        self.stop(*sources)
+        self.assertIn("different clusters", self.migrate(*(source.data_dir for source in sources), code=1))
+
     def test_refuses_bad_arguments(self):
         for arguments, code, message in (
-            (["a", "b"], BAD_ARGUMENTS, 'unexpected argument "b"'),
-            ([""], BAD_ARGUMENTS, "is empty"),
+            (["a", ""], BAD_ARGUMENTS, "is empty"),
             (["a", endpoints([self.target])], BAD_ARGUMENTS, "not both"),
             (["a", "--save-snapshot=b"], BAD_ARGUMENTS, "--save-snapshot"),
             (["--save-snapshot=.", endpoints([self.target])], BAD_ARGUMENTS, "is a directory"),

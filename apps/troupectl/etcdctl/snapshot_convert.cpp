@@ -20,6 +20,7 @@
 namespace troupe::ctl {
 
 const std::vector<flag> snapshot_convert_flags{
+  drop_v2_flag,
   identity_flag,
   {"to", flag_kind::text, "", "Format of the output file (required): etcd", 0, "etcd"},
 };
@@ -65,9 +66,6 @@ void print_converted(context& it, const etcd::export_report& report, const std::
 /// Reports what the snapshot lacks, and the limits that etcd needs raised.
 void print_conversion_warnings(context& it, const etcd::export_report& report) {
   const auto& content = report.content;
-  if (content.v2_nodes > 0)
-    it.err << "Warning: " << count_text(content.v2_nodes, "node")
-           << " of the v2 API could not be converted: an etcd snapshot holds no v2 data\n";
   if (content.quotas > 0)
     it.err << "Warning: " << count_text(content.quotas, "quota")
            << " could not be converted: etcd cannot limit a prefix\n";
@@ -113,8 +111,10 @@ int snapshot_convert(context& it) {
   try {
     const auto output = [&] { return it.arguments[1]; };
     with_plain_snapshot(it, it.arguments[0], shown, output, [&](const std::string& plain) {
-      report = etcd::export_snapshot(
-        plain, output(), {.on_progress = std::bind_front(&restore_progress::update, &shown)});
+      report =
+        etcd::export_snapshot(plain, output(),
+                              {.on_progress = std::bind_front(&restore_progress::update, &shown),
+                               .drop_v2 = it.flags().boolean("drop-v2")});
     });
   } catch (const restore_canceled&) {
     throw command_failed(exit_interrupted, "interrupted; no snapshot was written");

@@ -5,7 +5,6 @@
 #include "apps/troupectl/changes/etcd_queries.hpp"
 #include "apps/troupectl/confirm.hpp"
 #include "apps/troupectl/connection_arguments.hpp"
-#include "apps/troupectl/migrate/fence.hpp"
 #include "apps/troupectl/migrate/live_copy.hpp"
 #include "apps/troupectl/migrate/outage.hpp"
 #include "apps/troupectl/migrate/running_source.hpp"
@@ -22,28 +21,6 @@ namespace {
 
 using namespace std::chrono_literals;
 using std::chrono::steady_clock;
-
-alarm_set alarms_of(client& cluster) {
-  const auto call = [&cluster](const pb::AlarmRequest& request) {
-    return retry_during_outage([&] { return cluster.call(request); });
-  };
-  const auto set = [call](std::uint64_t id, bool raised) {
-    pb::AlarmRequest request;
-    request.set_action(raised ? pb::AlarmRequest::ACTIVATE : pb::AlarmRequest::DEACTIVATE);
-    request.set_alarm(pb::CORRUPT);
-    request.set_memberid(id);
-    call(request);
-  };
-  const auto list = [call] {
-    const auto response = call({});
-    std::vector<std::uint64_t> ids;
-    ids.reserve(response.alarms().size());
-    for (const auto& alarm : response.alarms())
-      ids.push_back(alarm.memberid());
-    return ids;
-  };
-  return {set, list};
-}
 
 std::string hash_auth_records(const std::string& snapshot) {
   troupe::backup::sha256 hash;
@@ -312,6 +289,28 @@ private:
 
 restored_directory migrate_live(context& it, const restore_order& order) {
   return live_migration{it, order}.run();
+}
+
+alarm_set alarms_of(client& cluster) {
+  const auto call = [&cluster](const pb::AlarmRequest& request) {
+    return retry_during_outage([&] { return cluster.call(request); });
+  };
+  const auto set = [call](std::uint64_t id, bool raised) {
+    pb::AlarmRequest request;
+    request.set_action(raised ? pb::AlarmRequest::ACTIVATE : pb::AlarmRequest::DEACTIVATE);
+    request.set_alarm(pb::CORRUPT);
+    request.set_memberid(id);
+    call(request);
+  };
+  const auto list = [call] {
+    const auto response = call({});
+    std::vector<std::uint64_t> ids;
+    ids.reserve(response.alarms().size());
+    for (const auto& alarm : response.alarms())
+      ids.push_back(alarm.memberid());
+    return ids;
+  };
+  return {set, list};
 }
 
 std::string lift_fence_command(context& it) {

@@ -109,6 +109,17 @@ std::uint64_t auth_revision_metric(const client_options& member) try {
   return 0;
 }
 
+/// Returns whether the member serves keys of the v2 API, or guards them with a login.
+bool serves_v2_keys(const client_options& member) try {
+  constexpr int unauthorized = 401;
+  const auto page = fetch_page(member.addresses().at(0), member.credentials, member.command_timeout,
+                               "GET /v2/keys/");
+  return page.contains(R"("nodes":[)") || http_status(page) == unauthorized;
+} catch (const std::runtime_error&) {
+  // The port serves only gRPC.
+  return false;
+}
+
 /// Returns whether authentication is enabled, from the error of a login without a name.
 bool checks_passwords(client& member) try {
   member.call(pb::AuthenticateRequest{});
@@ -123,6 +134,12 @@ bool checks_passwords(client& member) try {
 
 } // namespace
 
+void refuse_v2_keys(const std::string& source) {
+  throw command_failed(exit_error, source
+                                     + " has keys of the v2 API, which cannot be migrated; copy "
+                                       "them through that API, and pass --drop-v2");
+}
+
 running_source::running_source(context& it, restore_progress& shown,
                                std::filesystem::path scratch_near)
     : it_(it), shown_(shown), scratch_near_(std::move(scratch_near)),
@@ -136,6 +153,8 @@ running_source::running_source(context& it, restore_progress& shown,
       throw command_failed(exit_error,
                            first_endpoint() + " and " + endpoint + " belong to different clusters");
     cluster = header.cluster_id();
+    if (!it.flags().boolean("drop-v2") && serves_v2_keys(members_.back()->options()))
+      refuse_v2_keys(endpoint);
   }
   if (members_.empty())
     throw command_failed(exit_bad_arguments, "--endpoints is empty");

@@ -10,12 +10,15 @@
 
 namespace troupe::ctl {
 
+/// Throws the error for an endpoint or a directory whose v2 keys a migration would lose.
+[[noreturn]] void refuse_v2_keys(const std::string& source);
+
 /// The running etcd cluster that a migration reads, through one client for each of --endpoints.
 /// Sends no request that changes its data. Failures are thrown as command_failed, with the
 /// endpoint in the text.
 class running_source {
 public:
-  /// Connects to every endpoint, and checks that all belong to one cluster.
+  /// Connects to every endpoint, and checks that all belong to one cluster and have no v2 keys.
   /// @param scratch_near see `temporary_file::unnamed`.
   running_source(context& it, restore_progress& shown, std::filesystem::path scratch_near);
 

@@ -1,9 +1,11 @@
 #include "apps/troupectl/backup/backup_clock.hpp"
+#include "apps/troupectl/backup/backup_expiry.hpp"
 #include "apps/troupectl/backup/backup_moment.hpp"
 #include "apps/troupectl/backup/time_selection.hpp"
 #include "apps/troupectl/migrate/markers.hpp"
 #include "apps/troupectl/transfer/restoring.hpp"
 #include "storage/backup/sha256.hpp"
+#include "storage/etcd/migration_fence.hpp"
 #include "storage/fs/temporary_directory.hpp"
 
 #include <cstdlib>
@@ -35,6 +37,20 @@ TEST(backup_spans, expiry_keeps_the_base_of_the_oldest_kept_moment) {
   for (const auto& [since_ms, base] :
        {std::pair{0, 1}, {49, 1}, {50, 5}, {90, 5}, {91, 20}, {299, 20}, {9999, 30}})
     EXPECT_EQ(oldest_needed_base(spans, since_ms).first_revision(), base) << since_ms;
+}
+
+TEST(backup_spans, a_backup_without_a_stored_retention_keeps_all_its_bases) {
+  using std::chrono::days;
+  constexpr std::int64_t day_ms = 86'400'000;
+  std::vector spans{span_with_bases(1, {1, 5}, 9)};
+  auto& last = spans[0].end;
+  *last.mutable_oldest_base() = spans[0].bases[0];
+  EXPECT_EQ(stored_retention(last, day_ms), days{7});
+  const auto keep = stored_retention(last, 20 * day_ms);
+  EXPECT_EQ(keep, days{20});
+  EXPECT_EQ(oldest_needed_base(spans, 20 * day_ms - keep.count()).first_revision(), 1);
+  last.set_keep_ms(day_ms);
+  EXPECT_EQ(stored_retention(last, 20 * day_ms), days{1});
 }
 
 TEST(backup_spans, gap_or_damaged_end_never_selects_an_older_span) {
@@ -212,9 +228,9 @@ TEST(migration_fence, is_told_from_the_alarm_of_a_member) {
   const migration_markers markers{order};
   const auto fenced = markers.own(migration_markers::stage::fenced);
   const auto vote = markers.own(migration_markers::stage::verified, "state");
-  EXPECT_TRUE(migration_markers::is_fence({vote, fenced}));
-  EXPECT_FALSE(migration_markers::is_fence({fenced, 0x8e9e05c52164694d}));
-  EXPECT_FALSE(migration_markers::is_fence({0}));
+  EXPECT_TRUE(etcd::is_migration_fence({vote, fenced}));
+  EXPECT_FALSE(etcd::is_migration_fence({fenced, 0x8e9e05c52164694d}));
+  EXPECT_FALSE(etcd::is_migration_fence({0}));
 }
 
 TEST(restored_store, needs_a_quota_flag_from_80_percent_of_the_default) {

@@ -64,6 +64,28 @@ TEST_F(stopped_member_test, accepts_entries_that_store_nothing) {
   EXPECT_EQ(check_with(bytes_field(2, "PUT") + bytes_field(4, "v2") + number_field(5, 0)), "");
 }
 
+TEST_F(stopped_member_test, finds_v2_keys_in_the_wal_since_the_raft_snapshot_and_in_that_snapshot) {
+  const auto has_v2_keys = [&] { return stopped_member{directory.path()}.has_v2_keys(); };
+  const auto v2_put = [](const std::string& path) {
+    return bytes_field(2, "PUT") + bytes_field(3, path) + number_field(5, 0);
+  };
+  ASSERT_EQ(check_with(v2_put("/0/version")), "");
+  EXPECT_FALSE(has_v2_keys());
+  wal = {};
+  wal.entry(1, v2_put("/1/key"));
+  const auto first = wal.bytes;
+  wal.start_file();
+  wal.entry(2, put);
+  wal.entry(3, put);
+  check(first);
+  ASSERT_EQ(check(wal.bytes, "0000000000000001-0000000000000002.wal"), "");
+  EXPECT_TRUE(has_v2_keys());
+  directory.write("member/snap/0000000000000001-0000000000000002.snap", R"({"Path":"/1"})");
+  EXPECT_FALSE(has_v2_keys());
+  directory.write("member/snap/0000000000000001-0000000000000003.snap", R"({"Path":"/1/key"})");
+  EXPECT_TRUE(has_v2_keys());
+}
+
 TEST_F(stopped_member_test, ignores_writes_that_a_new_leader_replaced) {
   wal.entry(4, "");
   wal.entry(5, put);
