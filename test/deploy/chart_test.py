@@ -15,7 +15,7 @@ CHART = ROOT / "deploy/helm/troupe"
 EVERYTHING = {
     "tls": {"enabled": True, "certManager": {"enabled": True}}, "auth": {"enabled": True},
     "spread": {"zones": "required", "nodes": "required"},
-    **{key: value for text in ("backup:", "relay:", "networkPolicy:", "monitoring:")
+    **{key: value for text in ("backup:", "relay:", "scrapers:", "monitoring:")
        for key, value in yaml.safe_load(block("helm.md", text)).items()}}
 PAIR = yaml.safe_load(block("helm.md", "witness:"))
 
@@ -46,6 +46,17 @@ class Chart(unittest.TestCase):
     def test_passes_helms_linter(self):
         done = helm("lint", "--strict", CHART, values=EVERYTHING)
         self.assertEqual(done.returncode, 0, done.stdout)
+
+    def test_authentication_accepts_either_protection_of_the_peer_port(self):
+        auth = yaml.safe_load(block("helm.md", "auth:"))
+        self.assertIn(("NetworkPolicy", "db"), render(auth))
+        self.assertNotIn(("NetworkPolicy", "db"), render({"auth": auth["auth"], "tls": {"enabled": True}}))
+
+    def test_an_uninstall_deletes_no_volume_and_the_backup_keeps_its_retention(self):
+        objects = render({"backup": {"enabled": True, "claim": "backups", "to": "/backup/prod"}})
+        self.assertNotIn("PersistentVolumeClaim", {kind for kind, _ in objects})
+        self.assertNotIn("persistentVolumeClaimRetentionPolicy", objects["StatefulSet", "db"]["spec"])
+        self.assertNotIn("--keep", str(objects["Deployment", "db-backup"]))
 
     def test_the_replica_count_changes_nothing_else(self):
         three, five = (render(EVERYTHING | {"replicas": count}) for count in (3, 5))
@@ -174,6 +185,7 @@ class Chart(unittest.TestCase):
                 ({"relay": {"flags": {"endpoints": "x"}}}, "relay.flags.endpoints cannot be set"),
                 ({"backup": {"enabled": True}}, "needs backup.to"), ({"backup": {"to": "/var/tmp/x"}}, "to"),
                 ({"backup": {"enabled": True, "to": "/backup/x"}}, "needs backup.claim"),
+                ({"auth": {"enabled": True}}, "through the peer port"),
                 ({"tls": {"certManager": {"enabled": True}}}, "needs tls.enabled"),
                 ({"networkPolicy": {"clients": [{"podSelector": {"app": "x"}}]}}, "app")):
             with self.subTest(values):

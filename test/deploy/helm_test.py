@@ -121,7 +121,7 @@ class Lifecycle(Chart):
     def test_scales_upgrades_rejoins_and_restores_under_writes(self):
         self.write_backup_env()
         self.shell(block(PAGE, "generic troupe-s3"))
-        self.set_values("backup:", "networkPolicy:")
+        self.set_values("backup:", "scrapers:")
         cluster, founders = self.install()
         runs = self.runs()
 

@@ -85,7 +85,7 @@ tls:
     # More DNS names and IP addresses for the server certificate.
     extraNames: []
 
-# Adds the user root, and enables authentication.
+# Adds the user root, and enables authentication. Needs tls.enabled or networkPolicy.enabled.
 auth:
   enabled: false
   # Has the key root-password, and for relays relay-password. Empty: RELEASE-auth.
@@ -102,9 +102,8 @@ backup:
   secret: ""
   # An existing service account, for a web identity.
   serviceAccount: ""
-  # Flags of `troupectl backup run`.
-  flags:
-    keep: 7d
+  # Flags of `troupectl backup run`, such as `keep: 30d`.
+  flags: {}
   resources:
     requests: {cpu: 100m, memory: 128Mi}
     limits: {memory: 512Mi}

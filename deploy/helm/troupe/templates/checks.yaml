@@ -42,6 +42,10 @@ rename the objects of existing releases wherever `lookup` finds nothing. */}}
 {{- if and .Values.tls.certManager.enabled (not .Values.tls.enabled) }}
 {{- fail "tls.certManager.enabled needs tls.enabled" }}
 {{- end }}
+{{- /* A policy for the peer port alone would have to admit everyone to the other ports, even where the namespace denies that. */}}
+{{- if and .Values.auth.enabled (not (or .Values.tls.enabled .Values.networkPolicy.enabled)) }}
+{{- fail "auth.enabled needs tls.enabled or networkPolicy.enabled: otherwise every pod can read and write all keys through the peer port. On an existing cluster, set networkPolicy.enabled and list networkPolicy.clients; [{namespaceSelector: {}}] admits all pods to the client port" }}
+{{- end }}
 {{- with .Values.backup }}
 {{- if and .enabled (not .to) }}
 {{- fail "backup.enabled needs backup.to" }}
