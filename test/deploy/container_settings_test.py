@@ -24,6 +24,11 @@ class Settings(unittest.TestCase):
         self.assertIn("initial-cluster", used)
         self.assertEqual(used - set(re.findall(r"--([a-z-]+)", usage)), set())
 
+    def test_no_kustomization_owns_a_volume_or_shortens_a_backup(self):
+        owned = "".join(path.read_text() for path in DEPLOY.glob("kubernetes/*/*.yaml"))
+        self.assertIn("kind: CronJob", owned)
+        self.assertNotRegex(owned, "kind: PersistentVolumeClaim|--keep")
+
     def test_each_image_tag_is_the_version_of_the_project(self):
         self.assertEqual(set(re.findall(r"(?:troupe:|newTag: )(\d+\.[\d.]+)", TEXT)), {VERSION})
 

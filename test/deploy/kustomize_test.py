@@ -66,6 +66,9 @@ class Plain(KubernetesCase):
         self.assertEqual(self.ctl("get", "late"), "")
         self.assert_writes_survive(saved)
 
+        self.shell("kubectl delete -k ../my-troupe")
+        self.shell("kubectl get pvc/troupe-backups pvc/data-troupe-0")
+
 
 class Tls(Plain):
     overlay, scheme, client = "tls", "https", CLIENT_TLS

@@ -1,4 +1,4 @@
-"""Runs the script that restores one volume of the chart or the kustomization, on local directories.
+"""Runs the scripts with which the chart and the kustomization restore and back up, on local directories.
 
 Usage: restore_script_test.py TROUPECTL TROUPE
 """
@@ -8,6 +8,8 @@ import pathlib
 import subprocess
 import sys
 import unittest
+
+import yaml
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "test/apps/troupe"))
@@ -69,6 +71,29 @@ class RestoreScript(Running):
         self.assertEqual([path.read_text() for path in self.directory.glob("data.before-*Z/identity")], ["corrupt"])
         self.member.start()
         self.assertEqual(self.ctl("get", "key"), "key\nsaved\n")
+
+
+class DailyBackup(Running):
+    def test_never_deletes_the_last_backup_before_the_cluster_was_emptied(self):
+        job = yaml.safe_load((ROOT / "deploy/kubernetes/base/backup.yaml").read_text())
+        (container,) = job["spec"]["jobTemplate"]["spec"]["template"]["spec"]["containers"]
+        days = iter(range(1, 10))
+
+        def back_up(member, keys):
+            """Puts the keys, and runs the next day's job. Returns the day of each backup."""
+            for key in keys:
+                ctl(TROUPECTL, [member], "put", key, "value")
+            subprocess.run(container["command"], cwd=self.directory, check=True, env={
+                "PATH": f"{TROUPECTL.parent}:{os.environ['PATH']}", "KEEP": "1", "ETCDCTL_ENDPOINTS": member.url})
+            max(self.directory.glob("troupe-*")).rename(self.directory / f"troupe-2020010{next(days)}T000000Z.db")
+            return [int(path.stem[-9]) for path in sorted(self.directory.glob("*.db"))]
+
+        with Server(self.program, self.directory / "first") as member:
+            self.assertEqual([back_up(member, "ab"), back_up(member, "c")], [[1], [2]])
+            ctl(TROUPECTL, [member], "del", "a", "c")
+            self.assertEqual([back_up(member, ""), back_up(member, "")], [[2, 3], [2, 4]])
+        with Server(self.program, self.directory / "second") as member:
+            self.assertEqual([back_up(member, "a"), back_up(member, "bcdefg")], [[2, 4, 5], [2, 4, 6]])
 
 
 if __name__ == "__main__":

@@ -1,18 +1,4 @@
-apiVersion: v1
-kind: PersistentVolumeClaim
-metadata:
-  name: troupe-backups
-  labels: {app.kubernetes.io/name: troupe}
-  # A GitOps agent must not delete the backups with the cluster.
-  annotations:
-    argocd.argoproj.io/sync-options: Prune=false,Delete=false
-    kustomize.toolkit.fluxcd.io/prune: disabled
-spec:
-  accessModes: [ReadWriteOnce]
-  # Needs room for KEEP + 1 backups.
-  resources:
-    requests: {storage: 20Gi}
----
+# Needs the volume of ../backup-volume.yaml.
 apiVersion: batch/v1
 kind: CronJob
 metadata:
@@ -44,14 +30,23 @@ spec:
               image: troupe
               workingDir: /backups
               # Deletes old backups only after the new one is verified. The temporary name is fixed, so the next run
-              # overwrites what an interrupted one left.
+              # overwrites what an interrupted one left. If the revision has fallen or most keys are gone, the previous
+              # backup may be the last good one, so it gets a name that is never deleted.
               command:
                 - sh
                 - -euc
                 - |
                   [ "$KEEP" -ge 1 ] || { echo "KEEP must be a positive number" >&2; exit 1; }
                   troupectl snapshot save unverified.db
-                  troupectl snapshot status unverified.db
+                  new=$(troupectl snapshot status unverified.db)
+                  for file in $(printf '%s\n' troupe-????????T??????Z.db | sort -r); do
+                    [ -e "$file" ] && old=$(troupectl snapshot status "$file") || continue
+                    # The fields 2 and 3 are the revision and the number of keys.
+                    printf '%s\n' "$old" "$new" |
+                      awk -F', ' 'NR == 2 { exit ($2 < revision || 2 * $3 < keys) } { revision = $2; keys = $3 }' ||
+                      mv -v "$file" "kept-$file"
+                    break
+                  done
                   mv -v unverified.db "troupe-$(date -u +%Y%m%dT%H%M%SZ).db"
                   sync .
                   printf '%s\n' troupe-????????T??????Z.db | head -n "-$KEEP" | xargs -r rm -v
