@@ -284,11 +284,13 @@ class StoppedMember(Case):
         self.assertIn("different clusters", self.migrate(*(source.data_dir for source in sources), code=1))
 
     def test_refuses_bad_arguments(self):
+        (self.home / "link").symlink_to("elsewhere")
         for arguments, code, message in (
             (["a", ""], BAD_ARGUMENTS, "is empty"),
             (["a", endpoints([self.target])], BAD_ARGUMENTS, "not both"),
             (["a", "--save-snapshot=b"], BAD_ARGUMENTS, "--save-snapshot"),
             (["--save-snapshot=.", endpoints([self.target])], BAD_ARGUMENTS, "is a directory"),
+            (["--save-snapshot=link", endpoints([self.target])], BAD_ARGUMENTS, "a link"),
             ([f"--save-snapshot={self.target.data_dir}/b", endpoints([self.target])], BAD_ARGUMENTS, "must be outside"),
             (["--etcd-wal-dir=a", endpoints([self.target])], BAD_ARGUMENTS, "--etcd-wal-dir"),
             (["a", "--datadir=b"], 1, "Did you mean --data-dir?"),

@@ -148,9 +148,7 @@ bool resolves_within(const std::string& inner, const std::string& outer) {
 /// Refuses a --save-snapshot that would fail only after the download.
 void check_snapshot_path(const std::string& path, const restore_order& order) {
   refuse_member_files(path);
-  if (std::filesystem::is_directory(path))
-    throw command_failed(exit_bad_arguments,
-                         "--save-snapshot " + path + " is a directory; name a file");
+  refuse_special_file(path);
   if (resolves_within(path, order.data_dir) || resolves_within(path, order.wal_dir))
     throw command_failed(exit_bad_arguments,
                          "--save-snapshot " + path + " must be outside --data-dir and --wal-dir");
