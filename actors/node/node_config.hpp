@@ -210,9 +210,9 @@ struct node_config {
   /// The JSON gateway is served (/v3/...).
   bool json_gateway = true;
 
-  /// Origins whose pages may read what the client port answers over HTTP, as browsers send them
-  /// ("http://host:port"); "*" or none: every one, except where a client certificate is required.
-  std::vector<std::string> cors = {"*"};
+  /// Origins besides the member's own whose pages may use the client port, as browsers send them
+  /// ("http://host:port"). "*": every one, except where a client certificate is required.
+  std::vector<std::string> cors = {};
 
   /// Names under which plaintext HTTP requests may address this member, without port; a request for
   /// another is refused, so that no page can reach it by a name of its own. "*" or none: every one.
@@ -355,7 +355,8 @@ struct node_config {
   /// Stores the time, the user and the client's address with each change that this member receives.
   author_recording record_authors = author_recording::on;
 
-  /// /metrics names the fullest folders with a quota. Otherwise it shows only the highest usage.
+  /// /metrics names the fullest folders with a quota, or, with auth or client certificates, only
+  /// the quotas. Otherwise it shows only the highest usage.
   bool metrics_folder_names = true;
 };
 

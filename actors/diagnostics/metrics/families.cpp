@@ -6,7 +6,7 @@
 #include "messages/witness.hpp"
 
 #include <fmt/format.h>
-#include <ranges>
+#include <set>
 #include <string>
 
 namespace troupe::metrics {
@@ -227,8 +227,8 @@ void write_alarms(const alarm_gauges& from, family_writer& to) {
   }
 }
 
-void write_quotas(const quota_figures& from, bool names_folders, family_writer& to) {
-  const int max_folders = names_folders ? 100 : 1;
+void write_quotas(const quota_figures& from, quota_label label, family_writer& to) {
+  constexpr std::size_t max_samples = 100;
   const auto report = from.get();
   if (!report)
     return;
@@ -236,9 +236,14 @@ void write_quotas(const quota_figures& from, bool names_folders, family_writer& 
            "The share of its quota that a prefix uses, for the 100 fullest. From 1 on it refuses "
            "new keys.",
            prometheus::MetricType::Gauge);
-  for (const auto& each : report->folders() | std::views::take(max_folders)) {
-    const auto name = is_utf8(each.folder()) ? each.folder() : fmt::format("{:?}", each.folder());
-    to.sample({{"prefix", names_folders ? name : "*"}}, static_cast<double>(each.percent()) / 100);
+  std::set<std::string> written;
+  for (const auto& each : report->folders()) {
+    std::string name = "*";
+    if (label != quota_label::none)
+      name = label == quota_label::folder ? each.folder() : each.quota().prefix();
+    if (written.size() < max_samples && written.insert(name).second)
+      to.sample({{"prefix", is_utf8(name) ? name : fmt::format("{:?}", name)}},
+                static_cast<double>(each.percent()) / 100);
   }
 }
 

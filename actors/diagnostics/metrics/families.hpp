@@ -34,7 +34,9 @@ void write_operations(const node_counters& from, family_writer& to);
 void write_store(const store_numbers& from, family_writer& to);
 /// One sample per alarm and the member that it is about, also after it was taken back.
 void write_alarms(const alarm_gauges& from, family_writer& to);
-void write_quotas(const quota_figures& from, bool names_folders, family_writer& to);
+/// What labels the usage of quotas. Each label gets the usage of its fullest folder.
+enum class quota_label : std::uint8_t { none, pattern, folder };
+void write_quotas(const quota_figures& from, quota_label label, family_writer& to);
 void write_maintenance(const maintenance_counters& from, family_writer& to);
 
 void write_degradation(const health_counters& from, family_writer& to);

@@ -37,7 +37,6 @@ struct node_metrics::parts {
   std::int64_t quota_bytes;
   std::string server_id;
   bool is_relay;
-  bool names_folders;
   metrics_detail detail;
   std::shared_ptr<node_counters> counters;
 
@@ -59,8 +58,7 @@ struct node_metrics::parts {
 node_metrics::parts::parts(const metrics_identity& identity, metrics_detail detail,
                            std::shared_ptr<node_counters> counters)
     : member(identity.member), quota_bytes(identity.quota_bytes), server_id(hex(identity.member)),
-      is_relay(identity.is_relay), names_folders(identity.names_folders), detail(detail),
-      counters(std::move(counters)),
+      is_relay(identity.is_relay), detail(detail), counters(std::move(counters)),
       health_success(BuildCounter()
                        .Name("etcd_server_health_success")
                        .Help("The total number of successful health checks")
@@ -105,7 +103,6 @@ std::vector<prometheus::MetricFamily> node_metrics::parts::collect() const {
     write_leases(counters->leases, to);
     write_operations(*counters, to);
     write_alarms(counters->alarms, to);
-    write_quotas(counters->quotas, names_folders, to);
     write_degradation(counters->health, to);
     write_witness(counters->witness, to);
     write_maintenance(counters->maintenance, to);

@@ -37,8 +37,6 @@ struct metrics_identity {
   std::int64_t quota_bytes = 0;
   /// A relay shows no metrics of Raft, the store or leases.
   bool is_relay = false;
-  /// Labels the usage of quotas with the names of their folders.
-  bool names_folders = true;
 };
 
 /// `--metrics`.

@@ -18,10 +18,6 @@ bool contains(const std::vector<std::string>& list, std::string_view one) {
   return std::ranges::find(list, one) != list.end();
 }
 
-bool allows_all(const std::vector<std::string>& list) {
-  return list.empty() || contains(list, "*");
-}
-
 /// `Host` without its port; what is neither "name:port" nor "[address]:port" is taken as it is, as
 /// Go's net.SplitHostPort leaves it.
 std::string_view name_of(std::string_view host) {
@@ -44,7 +40,8 @@ std::string misdirected(std::string_view host) {
 }
 
 bool accepts_host(const http_rules& rules, const http_request& request, bool tls) {
-  return tls || allows_all(rules.hosts) || contains(rules.hosts, name_of(request.host));
+  return tls || rules.hosts.empty() || contains(rules.hosts, "*")
+         || contains(rules.hosts, name_of(request.host));
 }
 
 /// DNS rebinding needs a name that the attacker controls, so every IP address is accepted. TLS
@@ -81,6 +78,26 @@ std::optional<http_response> screen_console_request(const http_rules& rules,
   return redirect_to_clean_path(request);
 }
 
+/// Returns whether a request is from a page that may not send it. A browser names the page's origin
+/// in every request that can write, and in every cross-origin one whose response the page can read.
+bool is_from_forbidden_page(const http_rules& rules, const http_request& request, bool tls) {
+  const auto origin = header_value(request, "origin");
+  // Behind a proxy that replaces `Host`, only the browser knows that the origin is the same.
+  if (origin.empty() || contains(rules.origins, origin)
+      || header_value(request, "sec-fetch-site") == "same-origin")
+    return false;
+  if (tls && rules.verifies_clients)
+    return origin != "https://" + request.host;
+  // After DNS rebinding, a foreign page has the same origin as the request.
+  const bool is_own =
+    origin.ends_with("://" + request.host) && (tls || is_console_host(rules, request.host));
+  // Browsers send a form POST, and open a WebSocket, to any origin without a preflight.
+  const bool only_reads = request.method == "OPTIONS" || request.method == "HEAD"
+                          || (request.method == "GET" && !is_websocket_upgrade(request));
+  return !is_own && !only_reads && !contains(rules.origins, "*")
+         && rules.is_gateway_path(request.path);
+}
+
 /// Other clients get etcd's 404 for this path.
 bool is_browser_at_root(const http_request& request) {
   return request.path == "/" && (request.method == "GET" || request.method == "HEAD")
@@ -112,7 +129,7 @@ http_response with_console_headers(http_response response) {
 }
 
 std::string_view http_rules::allowed_origin(std::string_view origin) const {
-  if (allows_all(origins))
+  if (contains(origins, "*"))
     return "*";
   return contains(origins, origin) ? origin : std::string_view{};
 }
@@ -129,14 +146,7 @@ std::optional<http_response> http_rules::answer_at_once(const http_request& requ
   // Metrics listeners usually require no certificate.
   if (!takes_calls && request.path == "/debug/vars")
     return plain_refusal(request.call, 404, "404 page not found\n");
-  // Browsers send a form POST, and open a WebSocket, to any origin without a preflight.
-  const auto origin = header_value(request, "origin");
-  const bool forbidden = tls && verifies_clients
-                           ? !contains(origins, origin) && origin != "https://" + request.host
-                           : (request.method == "POST" || is_websocket_upgrade(request))
-                               && is_gateway_path(request.path) && allowed_origin(origin).empty()
-                               && !origin.ends_with("://" + request.host);
-  if (!origin.empty() && forbidden)
+  if (is_from_forbidden_page(*this, request, tls))
     return plain_refusal(request.call, 403, "the Origin of this request is not listed in --cors\n");
   if (request.method == "OPTIONS")
     return http_response{.call = request.call, .headers = {}, .body = {}};

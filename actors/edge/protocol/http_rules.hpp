@@ -22,8 +22,8 @@ http_response with_console_headers(http_response response);
 struct http_rules {
   /// Whether gRPC is spoken here, too.
   bool takes_calls = true;
-  /// Origins whose pages may read answers (`--cors`), each exactly as browsers send it; "*" or
-  /// none at all: every one.
+  /// Other origins whose pages may send requests and read responses (`--cors`), each exactly as
+  /// browsers send it; "*": every one.
   std::vector<std::string> origins = {"*"};
   /// Names under which a request may address this member (`--host-whitelist`), without port; "*" or
   /// none at all: every one.

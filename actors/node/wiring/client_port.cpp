@@ -48,8 +48,7 @@ edge_config edge_config_of(const node_config& config, std::uint32_t number) {
                  .gateway_prefixes = {prefixes.begin(), prefixes.end()},
                  .streamed_paths = gateway::streamed_paths(),
                  .console_hosts = advertised_hosts(config),
-                 .verifies_clients = config.client_tls && config.client_tls->client_certificates
-                                     && !config.client_tls->ca.empty()};
+                 .verifies_clients = verifies_clients(config)};
   // So that the gateway's rules for foreign origins and for overload apply.
   if (config.enable_v2)
     result.http.gateway_prefixes.emplace_back(v2_prefix);
@@ -95,6 +94,11 @@ void write_output_budget(const output_budget& budget, metrics::family_writer& to
 }
 
 } // namespace
+
+bool verifies_clients(const node_config& config) {
+  return config.client_tls && config.client_tls->client_certificates
+         && !config.client_tls->ca.empty();
+}
 
 struct client_port::edge_system {
   explicit edge_system(bool inline_actors) : config(inline_actors), system(config) {}

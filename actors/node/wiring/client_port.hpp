@@ -48,6 +48,9 @@ struct client_port_backend {
   std::string v2_refusal = {};
 };
 
+/// Returns whether the TLS listeners require a client certificate.
+bool verifies_clients(const node_config& config);
+
 /// Where clients connect. Its edges have actor systems of their own, so that no client delays the
 /// peers; all of them listen on the same addresses, but for one that has nothing but pages.
 class client_port {

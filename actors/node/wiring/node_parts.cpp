@@ -2,6 +2,7 @@
 
 #include "actors/admission/memory_plan.hpp"
 #include "actors/diagnostics/console/console_core.hpp"
+#include "actors/diagnostics/metrics/families.hpp"
 #include "actors/diagnostics/metrics/family_writer.hpp"
 #include "actors/diagnostics/metrics/peer_families.hpp"
 #include "actors/net/tls/tls_context.hpp"
@@ -116,6 +117,18 @@ auto feature_gate_writer(const node_config& config) {
   };
 }
 
+/// /metrics needs no login, so it names folders only where any client may list them.
+auto quota_writer(const node_config& config, std::shared_ptr<metrics::node_counters> counters,
+                  std::shared_ptr<const auth::shared_auth_state> users) {
+  return [counters = std::move(counters), users = std::move(users),
+          has_names = config.metrics_folder_names,
+          verifies = verifies_clients(config)](metrics::family_writer& to) {
+    using enum metrics::quota_label;
+    const auto label = verifies || users->get()->enabled ? pattern : folder;
+    write_quotas(counters->quotas, has_names ? label : none, to);
+  };
+}
+
 std::shared_ptr<metrics::node_metrics>
 metrics_of(const node_config& config, const opened_data& data,
            std::shared_ptr<metrics::node_counters> counters) {
@@ -123,7 +136,7 @@ metrics_of(const node_config& config, const opened_data& data,
   cluster_version.resize(cluster_version.rfind('.'));
   auto result = std::make_shared<metrics::node_metrics>(
     metrics::metrics_identity{data.identity.member, std::string{etcd_version}, cluster_version,
-                              config.quota_bytes, false, config.metrics_folder_names},
+                              config.quota_bytes},
     config.extensive_metrics ? metrics::metrics_detail::extensive : metrics::metrics_detail::basic,
     std::move(counters));
   result->set_store([&engine = *data.engine, &store = *data.store] {
@@ -282,6 +295,9 @@ void node::parts::start() {
                && data.store->applied().index < data.log->last().index;
   const bool lost_log_tail = data.lost.last > data.log->last();
   actors = spawn_core(*core, config, data, std::move(around));
+  // A quarantined member does not know whether auth is on.
+  if (!data.quarantine)
+    metrics->add_families(quota_writer(config, counters, actors.auth));
   for (const auto& role : actors.auth->get()->roles_with_conflicting_grants())
     log::warn("a role has two grants for one range, and the rights of both; see `troupectl status`",
               {{"role", role}});

@@ -31,9 +31,8 @@ std::pair<unsigned, std::string> respond_to(const http::request<http::string_bod
       || (request.path != "/calm" && request.path != "/resume"
           && !request.path.starts_with(prefix)))
     return {404, "the calls are POST /faults/KIND, POST /calm and POST /resume"};
-  // No page may call it: the list has an origin that a browser never sends.
   const http_rules rules{
-    .origins = {"none"}, .hosts = {"127.0.0.1", "localhost"}, .gateway_prefixes = {"/"}};
+    .origins = {}, .hosts = {"127.0.0.1", "localhost"}, .gateway_prefixes = {"/"}};
   if (const auto refusal = rules.answer_at_once(request))
     return {refusal->status, "requests from web pages or for another host are refused"};
   if (request.path == "/calm") {

@@ -196,7 +196,7 @@ constexpr server_flag security[] = {
   {"tls-max-version", text, "", honoured,
    "Maximum TLS version on both ports: TLS1.2 or TLS1.3. If empty, TLS1.3."},
   {"cors", list, field<&node_config::cors>,
-   "Comma-separated origins allowed to make cross-origin (CORS) requests, each as "
+   "Comma-separated origins of other web pages that may use the client port, each as "
    "http://host:port. '*' allows any origin, except where a client certificate is required."},
   {"host-whitelist", list, field<&node_config::host_whitelist>,
    "Comma-separated host names accepted in the Host header of plaintext HTTP requests. '*' accepts "
@@ -336,8 +336,8 @@ constexpr server_flag own[] = {
    "Format of the backups that the Snapshot call sends: troupe, or etcd for jobs that use etcd's "
    "own tools."},
   {"metrics-folder-names", boolean, "true", honoured,
-   "Name the fullest folders with a quota in /metrics, which needs no login. With false, it shows "
-   "only the highest usage."},
+   "Name the fullest folders with a quota in /metrics, or, with auth or client certificates, only "
+   "the quotas. With false, it shows only the highest usage."},
   {"record-authors", text, "on", honoured,
    "Store the time, user and client address of each change that this member receives: on, "
    "no-addresses or off."},

@@ -27,14 +27,14 @@ class BadClients(TlsCase):
     def test_a_foreign_page_cannot_use_the_client_certificate(self):
         put = ("/v3/kv/put", "-d", '{"key":"YQ=="}')
         foreign = ("-H", "Origin: https://other.example")
-        self.start("--enable-v2")
+        self.start("--enable-v2", "--cors=*")
         for request in (put, ("/v2/keys/a", "-XPUT"), ("/v2/keys/",), ("/metrics",)):
             self.assertEqual(self.status(*request, *foreign), "403", request)
         self.assertEqual(self.status(*put), "200")
         self.assertEqual(self.status(*put, "-H", f"Origin: {self.server.url}"), "200")
         self.start("--cors=https://other.example")
         self.assertEqual(self.status(*put, *foreign), "200")
-        self.start(mutual=False)
+        self.start("--cors=*", mutual=False)
         self.assertEqual(self.status(*put, *foreign), "200")
 
     def test_brackets_in_a_quoted_integer_cost_no_more_memory_than_letters(self):

@@ -165,7 +165,8 @@ TEST(http_rules, cve_2018_1099_the_host_whitelist_applies_without_tls) {
 }
 
 TEST(http_rules, cve_2018_1098_refuses_gateway_calls_from_foreign_origins) {
-  http_rules rules{.origins = {"http://listed"}, .gateway_prefixes = {"/v3/"}};
+  http_rules rules{
+    .origins = {"http://listed"}, .gateway_prefixes = {"/v3/"}, .console_hosts = {"member"}};
   const auto status = [&](const char* origin) {
     const auto response = rules.answer_at_once({.method = "POST",
                                                 .path = "/v3/kv/put",
@@ -179,6 +180,20 @@ TEST(http_rules, cve_2018_1098_refuses_gateway_calls_from_foreign_origins) {
     EXPECT_EQ(status(origin), 0U) << origin;
   rules.origins = {"*"};
   EXPECT_EQ(status("http://other"), 0U);
+}
+
+TEST(http_rules, accepts_a_same_origin_page_behind_a_proxy_that_replaces_the_host) {
+  const http_rules rules{.origins = {}, .gateway_prefixes = {"/v3/"}};
+  const auto is_refused = [&](const char* site) {
+    return rules
+      .answer_at_once({.method = "POST",
+                       .path = "/v3/kv/put",
+                       .host = "10.0.0.1:2379",
+                       .headers = {{"origin", "https://proxy"}, {"sec-fetch-site", site}}})
+      .has_value();
+  };
+  EXPECT_FALSE(is_refused("same-origin"));
+  EXPECT_TRUE(is_refused("same-site"));
 }
 
 } // namespace

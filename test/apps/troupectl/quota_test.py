@@ -8,6 +8,7 @@ from command_case import CommandCase, main
 
 # isort: split
 from auth_client import CHEAP_HASHES, OK, Caller, password_of, prefix
+from pki import Authority
 from server_process import ETCD, Server, founding, wait_until
 
 NO_SPACE = "RESOURCE_EXHAUSTED etcdserver: mvcc: database space exceeded"
@@ -106,6 +107,27 @@ class Quotas(CommandCase):
             self.ctl("quota", "set", "*/", "--keys=4", endpoints=server.address)
             self.assertEqual([line for line in server.metrics().splitlines() if line.startswith("troupe_prefix")],
                              ['troupe_prefix_quota_usage_ratio{prefix="*"} 0.5'])
+
+    def test_metrics_name_only_the_quota_with_auth_or_client_certificates(self):
+        def usage(caller):
+            lines = caller.page("/metrics")[1].decode().splitlines()
+            return [line for line in lines if line.startswith("troupe_prefix")]
+
+        def fill(caller):
+            for key in b"/t/bob/1", b"/t/bob/2", b"/t/eve/1":
+                caller.call("KV/Put", key=key)
+            caller.call("Keys/SetQuota", quota={"prefix": b"/t/*/", "max_keys": 4})
+            wait_until(lambda: usage(caller), "the usage")
+            return usage(caller)
+
+        by_quota = ['troupe_prefix_quota_usage_ratio{prefix="/t/*/"} 0.5']
+        self.assertEqual(fill(self.caller), ['troupe_prefix_quota_usage_ratio{prefix="/t/bob/"} 0.5',
+                                             'troupe_prefix_quota_usage_ratio{prefix="/t/eve/"} 0.25'])
+        self.caller.enable_auth()
+        self.assertEqual(usage(self.caller), by_quota)
+        secure = Server(sys.argv[2], self.home / "secure").secure(Authority(self.home / "pki"), peers=False)
+        with secure, Caller(secure) as caller:
+            self.assertEqual(fill(caller), by_quota)
 
     def test_status_reports_a_quota_with_too_many_folders(self):
         self.ctl("quota", "set", "/*/", "--keys=10")

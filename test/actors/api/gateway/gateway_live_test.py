@@ -69,7 +69,7 @@ class GatewayTest(unittest.TestCase):
         cls.addClassCleanup(cls.directory.cleanup)
         root = pathlib.Path(cls.directory.name)
         cls.etcd = cls.enterClassContext(served_by(ETCD, root / "etcd"))
-        cls.troupe = cls.enterClassContext(served_by(TROUPE, root / "troupe"))
+        cls.troupe = cls.enterClassContext(served_by(TROUPE, root / "troupe", ["--cors=*"]))
         cls.is_3_4 = ask(cls.etcd, "/version", None, "GET").json["etcdserver"].startswith("3.4.")
 
     def both(self, *arguments, **options):
