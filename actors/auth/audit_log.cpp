@@ -20,7 +20,6 @@ bool is_denial(errc error) {
   case errc::user_not_found:
   case errc::invalid_auth_token:
   case errc::auth_old_revision:
-  case errc::gateway_common_name:
     return true;
   default:
     return false;

@@ -29,7 +29,7 @@ std::string fingerprint_of(std::string_view token) {
   return digest;
 }
 
-std::string make_simple_token(std::uint64_t index) {
+std::string make_simple_token(std::uint64_t index, std::int64_t unix_seconds) {
   constexpr std::string_view letters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ";
   std::string token;
   while (token.size() < token_letters) {
@@ -39,7 +39,7 @@ std::string make_simple_token(std::uint64_t index) {
     if (const auto letter = byte % 64U; letter < letters.size())
       token.push_back(letters[letter]);
   }
-  return token + '.' + std::to_string(index);
+  return token + '.' + std::to_string(index) + '-' + std::to_string(unix_seconds);
 }
 
 std::uint64_t index_of_simple_token(std::string_view token) {
@@ -78,9 +78,11 @@ caller authenticator::identify_token(std::string_view token, time_point now) {
   else if (auto claims = verify(token, fingerprint))
     known = &insert(std::move(fingerprint), {std::move(*claims), now});
   if (known == nullptr
-      || (settings_.jwt ? !known->claims.valid_at(unix_seconds_) : is_idle(*known, now)))
+      || (settings_.jwt ? !known->claims.valid_at(unix_seconds_)
+                        : is_idle(*known, now) || is_stale(*known, token)))
     return {.proven_by = caller::proof::invalid_token};
   known->last_used = now;
+  known->was_used = true;
   return {.proven_by = settings_.jwt ? caller::proof::jwt : caller::proof::simple_token,
           .user = known->claims.user,
           .token_revision = known->claims.revision};
@@ -110,11 +112,12 @@ std::chrono::seconds authenticator::time_to_live(std::string_view token) const {
   return std::chrono::seconds{std::max<std::int64_t>(*expires - unix_seconds_ - 2, 0)};
 }
 
-void authenticator::add(const issued_token& token, time_point now) {
+void authenticator::add(const issued_token& token, time_point now, bool is_replayed) {
   // A member that uses JWTs would accept it for good.
   if (settings_.jwt)
     return;
-  insert(token.fingerprint, {{.user = token.user, .revision = token.auth_revision}, now});
+  insert(token.fingerprint,
+         {{.user = token.user, .revision = token.auth_revision}, now, is_replayed});
   last_metadata_.reset();
 }
 
@@ -128,6 +131,18 @@ authenticator::known_token& authenticator::insert(std::string fingerprint, known
 
 bool authenticator::is_idle(const known_token& token, time_point now) const {
   return std::chrono::floor<std::chrono::seconds>(now - token.last_used) >= settings_.idle_lifetime;
+}
+
+// A member that is new, was down or was cut off applies a login long after it happened.
+bool authenticator::is_stale(const known_token& known, std::string_view token) const {
+  if (known.was_used)
+    return false;
+  const auto dash = token.find('-');
+  if (dash == std::string_view::npos) // Members of version 0.6 and earlier add no time.
+    return known.is_replayed;
+  std::int64_t issued = 0;
+  std::from_chars(token.data() + dash + 1, token.data() + token.size(), issued);
+  return unix_seconds_ - issued > settings_.idle_lifetime.count();
 }
 
 void authenticator::on_tick(time_point now) {

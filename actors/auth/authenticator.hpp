@@ -20,8 +20,9 @@ namespace troupe::auth {
 /// Returns the SHA-256 of a token, which is all of it that is stored or replicated.
 std::string fingerprint_of(std::string_view token);
 
-/// Returns a new simple token: 16 random letters, a dot and `index`, the form that etcd uses.
-std::string make_simple_token(std::uint64_t index);
+/// Returns a new simple token, LETTERS.INDEX-TIME: etcd's form, followed by the time of the login.
+/// The fingerprint covers all of it, so a client cannot change the time.
+std::string make_simple_token(std::uint64_t index, std::int64_t unix_seconds = 0);
 
 /// Returns the index in a simple token; 0 if it has none.
 std::uint64_t index_of_simple_token(std::string_view token);
@@ -29,7 +30,7 @@ std::uint64_t index_of_simple_token(std::string_view token);
 struct token_settings {
   /// Null for simple tokens.
   std::shared_ptr<const jwt_codec> jwt;
-  /// A simple token expires after it has not been used on this member for this long.
+  /// A simple token expires this long after its login, or after its last use on this member.
   std::chrono::seconds idle_lifetime{300};
   /// Tokens kept in memory. When the table is full, an arbitrary one is dropped: its client logs in
   /// again, or its JWT is verified again.
@@ -53,9 +54,10 @@ public:
   /// Returns for how long a token that `identify` has just accepted is certain not to expire.
   std::chrono::seconds time_to_live(std::string_view token) const;
 
-  void add(const issued_token& token, time_point now);
+  /// @param is_replayed the login may be from before this member started.
+  void add(const issued_token& token, time_point now, bool is_replayed = false);
 
-  /// Sets the wall-clock time by which JWTs are judged.
+  /// Sets the wall-clock time by which tokens are judged.
   void set_unix_seconds(std::int64_t seconds) {
     unix_seconds_ = seconds;
   }
@@ -71,11 +73,14 @@ private:
   struct known_token {
     jwt_claims claims;
     time_point last_used;
+    bool is_replayed = false;
+    bool was_used = false;
   };
 
   caller identify_token(std::string_view token, time_point now);
   std::optional<jwt_claims> verify(std::string_view token, const std::string& fingerprint);
   bool is_idle(const known_token& token, time_point now) const;
+  bool is_stale(const known_token& known, std::string_view token) const;
   known_token& insert(std::string fingerprint, known_token token);
 
   token_settings settings_;

@@ -21,7 +21,7 @@ errc log_in(password_job& job, const std::string& password, const password_setti
     return errc::auth_failed;
   auto& login = *job.command.mutable_login();
   if (!settings.jwt) {
-    job.token = make_simple_token(job.applied_index);
+    job.token = make_simple_token(job.applied_index, unix_seconds);
     login.set_token_fingerprint(fingerprint_of(job.token));
   } else if (settings.jwt->can_sign()) {
     job.token = settings.jwt->sign(login.user(), login.auth_revision(), unix_seconds);

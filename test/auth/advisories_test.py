@@ -10,7 +10,6 @@ from server_process import wait_until
 
 NO_PASSWORD_USER = "UNKNOWN auth: authentication failed, password was given for no password user"
 REFUSED = "user name is empty|invalid auth token|permission denied"
-GATEWAY_COMMON_NAME = "CommonName of client sending a request against gateway will be ignored and not used as expected"
 
 
 def put(key, **fields):
@@ -43,12 +42,13 @@ class Advisories(AuthCase):
             self.assertEqual(root.with_token(None).over_gateway().status(method, **fields), NO_USER)
             self.assertEqual(root.over_gateway().status(method, **fields), OK)
 
-        # The client's own common name is a user over gRPC, and is refused by the gateway, with or without a token.
+        # The client's own common name is a user over gRPC, and is ignored by the gateway.
         named = self.connect(server, tls=authority.issue("root", usage=CLIENT))
         self.assertEqual(named.status("Auth/UserList"), OK)
-        for token in None, root.token:
-            status = named.with_token(token).over_gateway().status("Auth/UserList")
-            self.assertEqual(status, f"HTTP 400 {GATEWAY_COMMON_NAME}")
+        root.add_user("alice", prefix("READWRITE", b"a/"))
+        self.assertEqual(named.over_gateway().status("Auth/UserList"), NO_USER)
+        alice = named.over_gateway().login("alice")
+        self.assertEqual([alice.status("KV/Put", key=key) for key in (b"a/k", b"k")], [OK, DENIED])
 
     def test_cve_2020_15115_empty_password_allows_no_login(self):
         root = self.single()

@@ -20,7 +20,7 @@ from auth_client import (
 )
 from deadlines import PATIENCE_SECONDS
 from etcd_api import Client
-from server_process import wait_until
+from server_process import Server, wait_until
 
 TOO_MANY = "UNAVAILABLE login failed, try again: etcdserver: too many requests"
 SNAPSHOTS_RECEIVED = "etcd_network_snapshot_receive_success"
@@ -201,6 +201,28 @@ class Tokens(Cluster):
 
         wait_until(an_idle_token_has_expired, "an idle token to expire", 55)
         self.assertEqual(busy.status("KV/Range", key=b"a/k"), OK)
+
+    def test_a_new_member_does_not_revive_an_expired_token(self):
+        flags = ["--auth-token-ttl=2"]
+        old = self.single(*flags)
+        logged_in = time.time()
+        # Trying the token would renew it. Its time is in whole seconds.
+        wait_until(lambda: time.time() > logged_in + 3.2, "the token's TTL")
+        self.assertEqual(old.status("KV/Range", key=b"k"), BAD_TOKEN)
+        learner = Server(self.troupe, self.directory / "learner", [*flags, "--initial-cluster-state=existing"])
+        self.addCleanup(learner.kill)
+        learner.name = "learner"
+        learner.initial_cluster = ",".join(f"{each.name}={each.peer_url}" for each in (self.server, learner))
+        old.login("root").call("Cluster/MemberAdd", peerURLs=[learner.peer_url], isLearner=True)
+        learner.start()
+        wait_until(lambda: learner.polled_metric("etcd_server_has_leader"), learner.log_tail)
+        caller = self.connect(learner)
+
+        def read(token):
+            return caller.with_token(token).status("KV/Range", key=b"k", serializable=True)
+
+        wait_until(lambda: read(old.login("root").token) == OK, "the learner to accept a new token")
+        self.assertEqual(read(old.token), BAD_TOKEN)
 
     def test_a_flood_of_logins_is_bounded_and_other_calls_are_served(self):
         self.found("--bcrypt-cost=11")

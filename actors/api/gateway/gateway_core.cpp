@@ -6,7 +6,6 @@
 #include "actors/edge/protocol/answer_status.hpp"
 #include "actors/edge/protocol/call_header.hpp"
 #include "actors/edge/protocol/error_json.hpp"
-#include "actors/edge/protocol/http_message.hpp"
 #include "messages/answer_bundle.hpp"
 #include "messages/deadline.hpp"
 
@@ -319,12 +318,6 @@ void gateway_core::on(call& c, const rpc_answer& answer, gateway_output& out) {
     return;
   if (answer.ends && answer.error == errc::none) {
     finish(c, out);
-  } else if (answer.ends && answer.error == errc::gateway_common_name && !c.responded) {
-    // etcd refuses this before the request reaches its gateway, so the response is not JSON.
-    const auto& row = status_of(answer.error);
-    out.responses.push_back(plain_refusal(c.http, 400, std::string{row.text} + "\n"));
-    count_end(c, row.code, out);
-    forget(c);
   } else if (answer.ends) {
     fail(c, status_of(answer, c.shape->method), out);
   } else if (c.shape->client_stream) {

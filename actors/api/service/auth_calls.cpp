@@ -119,7 +119,7 @@ void auth_calls::start_password_jobs(write_submitter& writes, time_point now, se
     // passwords for free by canceling the logins that do not succeed at once.
     logins_.look_up(*job, now, member_.callers.unix_seconds());
     if (job->verified && !member_.limits.tokens.jwt)
-      auth::run(*job, {}, 0); // A simple token takes microseconds.
+      auth::run(*job, {}, member_.callers.unix_seconds()); // A simple token takes microseconds.
     if (job->token.empty()) {
       out.password_jobs.push_back(std::move(*job));
     } else {

@@ -198,6 +198,8 @@ service_actor::behavior_type service_behavior(service_actor::stateful_pointer<se
       auto& host = *self->state.host;
       if (update.state != host.core.auth_state())
         self->send(host.peers.watches, auth_update{update.state, {}});
+      // After a pause of the process, old logins can arrive before the next tick.
+      host.core.set_unix_seconds(host.time->unix_seconds());
       host.core.on(update, host.time->now());
     },
     [=](const member_health& health) {

@@ -376,11 +376,10 @@ void service_core::refuse_waiting_reads(time_point limit, service_output& out) {
     give_up(read.call, errc::not_serving, out);
 }
 
-// As in etcd, a token's idle time counts from when this member applies its login, however late.
 void service_core::on(const auth_update& update, time_point now) {
   member_->auth_state = update.state;
   for (const auto& token : update.tokens)
-    member_->callers.add(token, now);
+    member_->callers.add(token, now, member_->stage() != catch_up_stage::caught_up);
 }
 
 caller service_core::identify(const std::string& token, time_point now) {
@@ -396,9 +395,6 @@ bool service_core::admit(const admission& attempt, errc verdict, service_output&
     confirmed
     || (rule_of(call.method).leader == rpc_leader::leaderless && !may_lack_login
         && !member_->has_leader() && member_->stage() == catch_up_stage::caught_up);
-  if (member_->auth_state->enabled && call.metadata && call.metadata->from_gateway
-      && !call.metadata->common_name.empty())
-    verdict = errc::gateway_common_name;
   if (!is_final && (verdict != errc::none || may_lack_login)) {
     hold(call, wait_reason::read_index, out);
     return false;

@@ -272,9 +272,7 @@ void handler_core::fail(open_request& request, errc error, const std::string& de
   const bool keys = is_keys_route(request.call.kind);
   constexpr std::string_view refusal = "Insufficient credentials";
   http_response response;
-  if (error == errc::gateway_common_name)
-    response = plain_refusal({}, 400, cause + '\n');
-  else if (is_unauthorized(error))
+  if (is_unauthorized(error))
     response = keys ? error_response({error_code::unauthorized, std::string{refusal}})
                     : message_response(401, refusal);
   else if (!keys)

@@ -38,8 +38,6 @@ const KNOWN_ERRORS: [RegExp, Failure, string][] = [
   [/no leader/, "unavailable", "The cluster has no leader."],
   [/timed out|deadline exceeded/, "unavailable", "The cluster did not respond in time."],
   [/too many requests/, "unavailable", "The server is overloaded."],
-  [/^CommonName of client/, "rejected", "The browser sent a client certificate with a common name, which the server "
-    + "refuses while authentication is on. Use a certificate without one."],
 ];
 
 /** The gRPC codes that mean that the server did not execute the request. */

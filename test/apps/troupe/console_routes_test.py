@@ -154,7 +154,7 @@ class Console(Running):
             root.call("Auth/UserDelete", name="guest")
             self.assertEqual(fetch(server, CLUSTER, Authorization=guest.token).status, 401)
 
-    def test_a_client_certificate_is_refused_as_on_the_gateway(self):
+    def test_a_client_certificate_names_no_user_as_on_the_gateway(self):
         server = Server(self.program, self.directory / "m1", ["--bcrypt-cost=4"])
         self.start([server.secure(Authority(self.directory / "pki"), peers=False)])
         self.assertEqual(fetch(server, CLUSTER).status, 200)
@@ -166,9 +166,8 @@ class Console(Running):
         self.assertEqual(over_http2.stdout, fetch(server).body + b"2")
         with Caller(server, tls=server.tls) as client:
             root = client.enable_auth()
-            refusal = fetch(server, CLUSTER, Authorization=root.token)
-        self.assertEqual(refusal.status, 400)
-        self.assertIn("CommonName of client", json.loads(refusal.body)["message"])
+        self.assertEqual(fetch(server, CLUSTER, Authorization=root.token).status, 200)
+        self.assertIn(b"user name is empty", fetch(server, CLUSTER).body)
 
     def test_a_follower_shows_all_members_through_failures(self):
         members = self.found(3, FAST)

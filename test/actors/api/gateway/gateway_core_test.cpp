@@ -246,18 +246,6 @@ TEST_F(gateway_core_test, only_the_connection_sets_the_common_name) {
   EXPECT_FALSE(metadata->trusted);
 }
 
-TEST_F(gateway_core_test, a_refused_common_name_is_a_plain_400) {
-  for (const auto* path : {"/v3/kv/range", "/v3/watch"}) {
-    const auto call = post(path, "{}").calls.at(0).call;
-    const auto response = answer(refuse_with(call, errc::gateway_common_name)).responses.at(0);
-    EXPECT_EQ(response.status, 400U);
-    EXPECT_EQ(response.content_type, "text/plain; charset=utf-8");
-    EXPECT_EQ(response.body, "CommonName of client sending a request against gateway will be "
-                             "ignored and not used as expected\n");
-    EXPECT_EQ(core.open_calls(), 0U);
-  }
-}
-
 TEST_F(gateway_core_test, a_malformed_request_does_not_echo_its_password) {
   for (const auto* body :
        {R"({"password":"s3cret)", R"({"password":s3cret})", R"({"password":["s3cret"]})",

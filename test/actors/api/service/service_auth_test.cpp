@@ -308,11 +308,12 @@ TEST_F(stale_auth_test, lease_calls_are_checked_against_the_current_state) {
 }
 
 TEST_F(stale_auth_test, keeps_a_login_that_it_applies_before_its_announcement) {
-  const auth_update login{users.published(), {{auth::fingerprint_of("new"), "alice", 100}}};
+  const auto token = auth::make_simple_token(100);
+  const auth_update login{users.published(), {{auth::fingerprint_of(token), "alice", 100}}};
   core.on(login, start);
   core.on(members_applied{.now = {}, .published = {{{7}, {}}}});
   ASSERT_TRUE(core.is_ready());
-  EXPECT_EQ(core.identify("new", start).user, "alice");
+  EXPECT_EQ(core.identify(token, start).user, "alice");
 }
 
 TEST_F(stale_auth_test, serves_but_does_not_refuse_without_a_leader) {

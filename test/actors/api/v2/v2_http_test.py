@@ -165,9 +165,8 @@ class Routes(V2Case):
 
         with Caller(self.server) as anonymous:
             anonymous.enable_auth()
-        refusal = self.fetch("GET", "/v2/keys/k", user="root")
-        self.assertEqual(refusal.status, 400)
-        self.assertIn(b"CommonName", refusal.body)
+        self.assertEqual(self.fetch("GET", "/v2/keys/k", user="root").status, 200)
+        self.assertEqual(self.fetch("GET", "/v2/keys/k").status, 401)
 
 
 class Waits(V2Case):
