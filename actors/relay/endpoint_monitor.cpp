@@ -1,5 +1,6 @@
 #include "actors/relay/endpoint_monitor.hpp"
 
+#include "actors/relay/access/check_call.hpp"
 #include "actors/relay/relay_path.hpp"
 #include "actors/runtime/log/log.hpp"
 
@@ -15,6 +16,11 @@ using verdict = upstream_endpoint::verdict;
 constexpr std::chrono::milliseconds probe_timeout{3000};
 constexpr std::chrono::milliseconds probe_retry_interval{100};
 constexpr std::chrono::milliseconds connect_poll_interval{10};
+
+constexpr char cluster_would_be_open[] =
+  "relay: the cluster does not report that auth is enabled, so clients without a certificate would "
+  "use the relay's; give the relay only TLS listeners and --trusted-ca-file, enable auth, or set "
+  "--allow-anonymous-clients";
 
 bool is_connected(const upstream_endpoint& endpoint) {
   return !endpoint.retired && endpoint.channel->connect() == clients::channel::state::ready;
@@ -73,8 +79,8 @@ struct probe_fan_out final : clients::operation {
 } // namespace
 
 endpoint_monitor::endpoint_monitor(clients::event_loop& loop, std::string relay_id,
-                                   std::vector<upstream_endpoint> endpoints)
-    : loop_(loop), relay_id_(std::move(relay_id)),
+                                   std::vector<upstream_endpoint> endpoints, bool requires_auth)
+    : loop_(loop), relay_id_(std::move(relay_id)), requires_auth_(requires_auth),
       interval_(std::chrono::milliseconds{900 + std::hash<std::string>{}(relay_id_) % 200}),
       configured_(endpoints.size()) {
   for (auto& endpoint : endpoints)
@@ -153,10 +159,34 @@ void endpoint_monitor::probe(std::size_t index) {
   const auto state = endpoint.channel->connect();
   if (state == clients::channel::state::ready)
     probes_[index] = send_probe(endpoint, relay_id_, loop_.now() + probe_timeout,
-                                [this, index](const auto& status) { on_probe(index, status); });
+                                [this, index](const auto& status) {
+                                  if (requires_auth_ && has_passed(status))
+                                    check_auth(index);
+                                  else
+                                    on_probe(index, status);
+                                });
   else
     probe_after(index, state == clients::channel::state::connecting ? connect_poll_interval
                                                                     : probe_retry_interval);
+}
+
+// etcd 3.5 and 3.6 refuse an anonymous AuthStatus while auth is on. etcd 3.4 lacks the call.
+void endpoint_monitor::check_auth(std::size_t index) {
+  probes_[index] = endpoints_[index].channel->call(
+    {.method = rpc_method::auth_auth_status,
+     .deadline = loop_.now() + probe_timeout,
+     .metadata = {{std::string{relay_path_key}, relay_id_}, {"grpcgateway-accept", "*/*"}}},
+    {}, [this, index](const clients::call_status& status, const blob& bytes) {
+      etcdserverpb::AuthStatusResponse response;
+      if (auth_error_of(status) == errc::user_empty
+          || (status.ok() && clients::connection::parse(bytes, response) && response.enabled()))
+        return on_probe(index, {});
+      if (!has_passed(status))
+        return on_probe(index, status);
+      refuse(endpoints_[index], cluster_would_be_open);
+      endpoints_[index].end_streams();
+      probe_after(index, interval_);
+    });
 }
 
 void endpoint_monitor::on_probe(std::size_t index, const clients::call_status& status) {
@@ -194,8 +224,7 @@ void endpoint_monitor::refuse(upstream_endpoint& endpoint, const std::string& re
                "remove it from --endpoints",
                {{"endpoint", endpoint.name}, {"relay-id", relay_id_}, {"error", reason}});
   else if (is_new)
-    log::warn("relay endpoint does not lead to a cluster",
-              {{"endpoint", endpoint.name}, {"error", reason}});
+    log::warn("not using a relay endpoint", {{"endpoint", endpoint.name}, {"error", reason}});
 }
 
 void endpoint_monitor::probe_after(std::size_t index, std::chrono::nanoseconds delay) {

@@ -20,9 +20,10 @@ namespace troupe::relays {
 /// one sees the cycle. Usable endpoints are probed again about once a second.
 class endpoint_monitor {
 public:
-  /// `endpoints` need `name` and `channel`.
+  /// `endpoints` need `name` and `channel`. With `requires_auth`, a probe passes only if the
+  /// endpoint also reports that auth is enabled.
   endpoint_monitor(clients::event_loop& loop, std::string relay_id,
-                   std::vector<upstream_endpoint> endpoints);
+                   std::vector<upstream_endpoint> endpoints, bool requires_auth = false);
 
   endpoint_monitor(const endpoint_monitor&) = delete;
   endpoint_monitor& operator=(const endpoint_monitor&) = delete;
@@ -51,12 +52,14 @@ public:
 
 private:
   void probe(std::size_t index);
+  void check_auth(std::size_t index);
   void on_probe(std::size_t index, const clients::call_status& status);
   void refuse(upstream_endpoint& endpoint, const std::string& reason);
   void probe_after(std::size_t index, std::chrono::nanoseconds delay);
 
   clients::event_loop& loop_;
   std::string relay_id_;
+  bool requires_auth_;
   /// Differs between relays, so that their probes do not stay in step.
   std::chrono::nanoseconds interval_;
   /// The number of the constructor's endpoints, which come first.

@@ -47,6 +47,13 @@ std::shared_ptr<metrics::node_metrics> make_metrics() {
   return result;
 }
 
+/// Returns whether a client without a certificate could reach the cluster with the relay's.
+bool lends_certificate(const relay_config& config, const node_config& port) {
+  return !config.upstream_tls.certificate.empty()
+         && (!verifies_clients(port) || !config.listen_subscription.empty()
+             || !std::ranges::all_of(config.listen_client, &listen_address::tls));
+}
+
 template <class Handle>
 caf::strong_actor_ptr pointer_to(const Handle& handle) {
   return caf::actor_cast<caf::strong_actor_ptr>(handle);
@@ -140,7 +147,9 @@ void relay_parts::reserve_subscription_ports() {
 }
 
 void relay_parts::connect_upstream() {
-  endpoints_ = std::make_unique<endpoint_monitor>(*loop_, id_, endpoints_of(config_, loop_));
+  endpoints_ = std::make_unique<endpoint_monitor>(*loop_, id_, endpoints_of(config_, loop_),
+                                                  lends_certificate(config_, port_config_)
+                                                    && !config_.allow_anonymous_clients);
   const auto spread = clients::next_spread();
   own_connection_ = std::make_unique<clients::connection>(
     loop_, endpoints_->make_channels(upstream_identity::relay),
@@ -163,7 +172,9 @@ void relay_parts::connect_upstream() {
                       caf::anon_send(service_,
                                      raft_status{.leader = has_leader ? some_leader : member_id{}});
                     },
-                  .on_update = [this](feed_update&& next) { on_update(std::move(next)); }},
+                  .on_update = [this](feed_update&& next) { on_update(std::move(next)); },
+                  .on_new_stream = [this] { on_new_stream(); },
+                  .may_publish = [this] { return authority_->is_current(); }},
     metrics::meter{time_, metrics_->counters()});
   cache_link_ = std::make_shared<cache_link>(*own_connection_, *callers_connection_, *feed_);
 
@@ -288,6 +299,7 @@ void relay_parts::on_ready(const feed_actors& source) {
                   .seed = draw_seed(),
                   .gateway_edge = gateway_edge};
   host->config.limits.budget = output_;
+  host->config.limits.auth = auth_epoch_;
   host->config.limits.authority = authority_->handle();
   host->hub = source.hub;
   host->history = source.history;
@@ -303,6 +315,13 @@ void relay_parts::on_update(feed_update update) {
   if (std::exchange(was_following_, is_following) != is_following)
     caf::anon_send(service_, watch::end_relay_streams{});
   cache_link_->on_feed(std::move(update));
+}
+
+// A member ends a relay's stream before the first event that follows a change of users or roles.
+// This relay does the same for the relays behind it.
+void relay_parts::on_new_stream() {
+  authority_->recheck_all();
+  auth_epoch_->set(std::make_shared<const auth::auth_state>());
 }
 
 void relay_parts::on_reset(const std::string& reason) {

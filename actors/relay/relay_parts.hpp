@@ -12,6 +12,7 @@
 #include "actors/relay/relay_service.hpp"
 #include "actors/watch/remote/remote_port.hpp"
 #include "actors/watch/watcher/subscriber_set.hpp"
+#include "storage/auth/shared_auth_state.hpp"
 
 #include <caf/actor_system.hpp>
 #include <caf/actor_system_config.hpp>
@@ -57,6 +58,7 @@ private:
   void introduce(const service::edge_joined& edge);
   void on_ready(const feed_actors& source);
   void on_update(feed_update update);
+  void on_new_stream();
   void on_reset(const std::string& reason);
   void open_subscription_port(const feed_actors& source);
 
@@ -81,6 +83,9 @@ private:
   bool was_following_ = false;
   std::shared_ptr<cache_link> cache_link_;
   std::unique_ptr<upstream_authority> authority_;
+  /// An empty state that is replaced whenever the upstream's may have changed.
+  std::shared_ptr<auth::shared_auth_state> auth_epoch_ =
+    std::make_shared<auth::shared_auth_state>();
   std::shared_ptr<forwarder> forwarder_;
   std::shared_ptr<upstream_streams> renewal_streams_;
   std::shared_ptr<keep_alive_counters> keep_alive_counters_ =

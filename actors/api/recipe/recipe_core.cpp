@@ -44,10 +44,9 @@ service::parse_result judge(rpc_method method, const blob& body) {
 std::shared_ptr<const call_metadata> metadata_of(const call_event& event) {
   if (!event.metadata)
     return std::make_shared<call_metadata>();
-  if (!event.metadata->require_leader || event.method == rpc_method::election_observe)
-    return event.metadata;
   auto copy = std::make_shared<call_metadata>(*event.metadata);
-  copy->require_leader = false;
+  copy->require_leader &= event.method == rpc_method::election_observe;
+  copy->relay_path.clear(); // The watches of relays end when users or roles change.
   return copy;
 }
 

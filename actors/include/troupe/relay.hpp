@@ -71,7 +71,7 @@ struct relay_config {
   keepalive_config keepalive = {};
   std::chrono::nanoseconds watch_progress_notify_interval = std::chrono::minutes{10};
   bool json_gateway = true;
-  std::vector<std::string> cors = {"*"};
+  std::vector<std::string> cors = {};
   std::vector<std::string> host_whitelist = {"*"};
   /// I/O threads of the client port. At least 1.
   unsigned client_io_threads = default_threads().client_io_threads;
@@ -83,6 +83,10 @@ struct relay_config {
   /// Time between reads of the member list, whose voters' client URLs are then used besides
   /// `endpoints`. 0: never.
   std::chrono::nanoseconds endpoints_auto_sync_interval = {};
+
+  /// Lends `upstream_tls.certificate` to every client. Otherwise a relay that has one, and a
+  /// listener that verifies no client certificate, serves only while the cluster has auth enabled.
+  bool allow_anonymous_clients = false;
 };
 
 /// A stateless node that serves watches from one upstream watch per prefix, and forwards all other

@@ -69,6 +69,22 @@ void access_core::set_verified(token& owner, std::optional<time_point> when) {
   enqueue(owner, owner.recheck, *when + options_.recheck_interval);
 }
 
+void access_core::recheck_all(time_point now, access_output& out) {
+  stale_before_ = now;
+  for (auto& [text, owner] : tokens_) {
+    if (owner.first.in_flight) {
+      reset_slot(owner.first);
+      enqueue(owner, owner.first, now);
+    }
+    if (owner.verified_at) {
+      reset_slot(owner.recheck);
+      owner.round_start.reset();
+      enqueue(owner, owner.recheck, now);
+    }
+  }
+  start_checks(now, out);
+}
+
 void access_core::start_checks(time_point now, access_output& out) {
   for (const auto used : {lane::recheck, lane::new_range, lane::unverified}) {
     auto& [queue, in_flight] = lanes_[static_cast<std::size_t>(used)];

@@ -82,6 +82,15 @@ public:
   /// several times a second while there are tokens.
   void on_tick(time_point now, access_output& out);
 
+  /// Starts a round for every token, and repeats the checks that are in flight.
+  void recheck_all(time_point now, access_output& out);
+
+  /// Returns whether every grant has been checked since `recheck_all`, or reported as revoked.
+  bool is_current() const {
+    return revoked_.empty()
+           && (verified_.empty() || verified_.begin()->first.first >= stale_before_);
+  }
+
   std::size_t token_count() const {
     return tokens_.size();
   }
@@ -233,6 +242,7 @@ private:
   std::map<holder_id, holder> holders_;
   /// The verified tokens, by `verified_at`.
   std::map<timer_key, token*> verified_;
+  time_point stale_before_ = time_point::min();
   /// The holders with an undecided request.
   std::set<std::pair<time_point, holder_id>> deadlines_;
   /// The holders with a revocation to send. A session scans its watches for each revocation, so

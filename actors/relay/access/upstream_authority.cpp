@@ -97,6 +97,16 @@ public:
     listeners_.erase(id);
   }
 
+  void recheck_all() {
+    access_output out;
+    core_.recheck_all(now(), out);
+    carry_out(out);
+  }
+
+  bool is_current() const {
+    return core_.is_current();
+  }
+
 private:
   struct pending_login {
     clients::operation_ptr call;
@@ -299,6 +309,14 @@ upstream_authority::~upstream_authority() = default;
 
 std::shared_ptr<watch::watch_authority> upstream_authority::handle() const {
   return impl_->handle;
+}
+
+void upstream_authority::recheck_all() {
+  impl_->driver->recheck_all();
+}
+
+bool upstream_authority::is_current() const {
+  return impl_->driver->is_current();
 }
 
 } // namespace troupe::relays

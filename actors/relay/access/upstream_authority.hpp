@@ -29,6 +29,10 @@ public:
   /// outlive this object, and then decides nothing.
   std::shared_ptr<watch::watch_authority> handle() const;
 
+  /// As in `access_core`.
+  void recheck_all();
+  bool is_current() const;
+
 private:
   struct impl;
   std::unique_ptr<impl> impl_;

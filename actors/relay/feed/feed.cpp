@@ -113,6 +113,8 @@ private:
 
   void on_live_update(std::size_t prefix, upstream_watch::update news) {
     feed_output out;
+    if (news.created)
+      handlers_.on_new_stream();
     current_.reconnects += news.reconnected ? 1 : 0;
     current_.events_received += news.events.size();
     if (news.is_unproven)
@@ -212,7 +214,7 @@ private:
 
     const auto wanted = std::max({core.wanted_revision(), monitor_.header().revision(), requested});
     for (std::size_t prefix = 0; prefix < watches.size(); ++prefix)
-      watches[prefix].steer(core.is_paused(prefix), wanted, now);
+      watches[prefix].steer(core.is_paused(prefix) || !handlers_.may_publish(), wanted, now);
     for (auto& [id, watch] : catch_ups)
       watch.steer(core.catch_ups().is_paused(id), core.catch_ups().wanted_revision(id), now);
   }

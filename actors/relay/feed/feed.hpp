@@ -37,6 +37,10 @@ struct feed_handlers {
   std::function<void(bool has_leader)> on_leader;
   /// Takes each change of the state, and all events once they have been sent to the hub.
   std::function<void(feed_update&& update)> on_update = [](feed_update&&) {};
+  /// The upstream has created the watch of a prefix. None of its events has been published yet.
+  std::function<void()> on_new_stream = [] {};
+  /// The watches of the prefixes are paused while it returns false. Polled every 100 ms.
+  std::function<bool()> may_publish = [] { return true; };
 };
 
 /// The source of a relay's watch events. It watches the configured prefixes upstream, publishes

@@ -126,7 +126,7 @@ void upstream_watch::on_created(const etcdserverpb::ResponseHeader& header) {
   verification_ = monitor_.on_watch_created(header);
   member_ = header.member_id();
   stalled_since_.reset();
-  notify({.reconnected = std::exchange(was_created_, true)});
+  notify({.created = true, .reconnected = std::exchange(was_created_, true)});
 }
 
 void upstream_watch::on_response(etcdserverpb::WatchResponse& response) {

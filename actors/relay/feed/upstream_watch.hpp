@@ -32,7 +32,8 @@ public:
     std::int64_t through = 0;
     /// The events below this revision are lost. The watch continues there.
     std::int64_t compact_revision = 0;
-    /// A stream was created to replace another.
+    /// A stream was created, and whether it replaces one that was lost.
+    bool created = false;
     bool reconnected = false;
     /// `through` is the progress of an older etcd, which `progress_barrier` cannot always prove.
     bool is_unproven = false;

@@ -62,6 +62,8 @@ void session_core::on(const std::vector<call_event>& events, session_output& out
       break;
     case call_event::what::open:
       client_ = event.metadata;
+      if (client_ && !client_->relay_path.empty())
+        relay_auth_ = limits_.auth->get();
       break;
     case call_event::what::request:
     case call_event::what::half_close: // the client still listens

@@ -179,7 +179,8 @@ public:
 
   /// Cancels the watches that the newest auth state does not permit. Call it between receiving
   /// deliveries and `on_delivery`: the state is then at least as new as their events. It visits the
-  /// watches only if the permissions of the stream's user have changed.
+  /// watches only if the permissions of the stream's user have changed. A relay's stream ends at
+  /// any change of the state, so that the relay checks its clients before it gets later events.
   void check_permissions(session_output& out);
 
   /// Handles an update of `session_limits::authority`.
@@ -361,6 +362,8 @@ private:
   caller_ptr user_;
   /// The record of `user_` whose grants cover all watches; null if that is not known.
   std::shared_ptr<const auth::user> checked_;
+  /// The state when the stream was opened. Null unless the client is a relay.
+  auth::auth_state_ptr relay_auth_;
   /// The key ranges of watches, by slot. Without an authority, anonymous watches need none, and
   /// count as all keys.
   std::vector<packed_interest> ranges_;

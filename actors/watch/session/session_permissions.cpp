@@ -40,7 +40,11 @@ const char* session_core::authorize(const caller_ptr& sender, const mvcc::key_ra
 }
 
 void session_core::check_permissions(session_output& out) {
-  cancel_forbidden(*limits_.auth->get(), out);
+  const auto current = limits_.auth->get();
+  if (!relay_auth_ || relay_auth_ == current)
+    return cancel_forbidden(*current, out);
+  out.answers.add(refuse_with(call_, errc::unhealthy, "users or roles may have changed"));
+  end(out);
 }
 
 void session_core::cancel_forbidden(const auth::auth_state& current, session_output& out) {

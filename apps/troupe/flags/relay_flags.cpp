@@ -50,6 +50,9 @@ constexpr server_flag upstream_flags[] = {
    "as its common name."},
   {"key", text, field<&relay_config::upstream_tls, &upstream_tls_config::key>,
    "Path to the private key for --cert."},
+  {"allow-anonymous-clients", boolean, field<&relay_config::allow_anonymous_clients>,
+   "With --cert, serve clients without a certificate although the cluster has no auth. They can "
+   "then read and change all keys."},
   {"insecure-skip-tls-verify", boolean,
    field<&relay_config::upstream_tls, &upstream_tls_config::skip_verify>,
    "Do not verify the certificates of the endpoints. For tests only."},

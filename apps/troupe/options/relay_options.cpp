@@ -194,6 +194,7 @@ settings as_relay_settings(const settings& proxy) {
       proxy.text(proxy.is_set("advertise-client-url") ? "advertise-client-url" : "listen-addr"));
   for (const auto& [of_proxy, of_relay] : renamed_flags)
     set(of_relay, proxy.text(of_proxy));
+  set("allow-anonymous-clients", "true"); // As in etcd.
   if (proxy.boolean("debug"))
     set("log-level", "debug");
   return result;

@@ -146,6 +146,26 @@ class WebSockets(unittest.TestCase):
                 connection.request("GET", "/v3/watch", None, {"Connection": "Upgrade", "Upgrade": "websocket"} | fields)
                 self.assertEqual(connection.getresponse().status, 400)
 
+    def test_by_default_only_the_servers_own_pages_can_use_it(self):
+        def send(server, method, path, **fields):
+            with closing(http.client.HTTPConnection(server.address, timeout=PATIENCE_SECONDS)) as connection:
+                connection.request(method, path, '{"key":"YQ=="}' if method == "POST" else None, fields)
+                response = connection.getresponse()
+                self.assertIsNone(response.headers["Access-Control-Allow-Origin"])
+                return response.status
+
+        member = self.start("--enable-v2")
+        foreign = "http://other.example"
+        for server in member, self.enterContext(Relay(TROUPE, self.directory / "relay", [member])):
+            self.assertEqual([self.status(server, origin=each) for each in (foreign, server.url)], [403, 101])
+            self.assertEqual([send(server, "POST", "/v3/kv/range", Origin=each) for each in (foreign, server.url)],
+                             [403, 200])
+            self.assertEqual(send(server, "POST", "/v3/kv/range", Host="any.example"), 200)
+            self.assertEqual(send(server, "POST", "/v3/kv/range", Host="other.example", Origin=foreign), 403)
+        # Without CORS headers, the browser keeps a response from the page.
+        methods = {"POST": 403, "PUT": 403, "DELETE": 403, "OPTIONS": 200, "GET": 404}
+        self.assertEqual({each: send(member, each, "/v2/keys/k", Origin=foreign) for each in methods}, methods)
+
     def test_a_foreign_page_cannot_use_the_client_certificate(self):
         server = Server(TROUPE, self.directory / "troupe").secure(pki.Authority(self.directory / "ca"), peers=False)
         self.enterContext(server)
@@ -154,7 +174,7 @@ class WebSockets(unittest.TestCase):
         self.assertTrue(ask(watch, create_request={"key": b64(b"k")})["result"]["created"])
 
     def test_the_token_comes_from_a_header_a_subprotocol_or_a_cookie(self):
-        server = self.start(CHEAP_HASHES)
+        server = self.start(CHEAP_HASHES, "--cors=*")
         token = self.enterContext(Caller(server)).enable_auth().add_user("alice", prefix("READ", b"a/")).token
 
         def refusal(key, **options):

@@ -60,6 +60,29 @@ TEST_F(access_core_test, revokes_only_the_denied_range) {
   EXPECT_TRUE(updates[both].empty() && updates[other].empty());
 }
 
+TEST_F(access_core_test, is_current_only_when_no_older_check_grants_anything) {
+  const auto open = watch("alice", {key("b/1")});
+  pass(4900ms);
+  tick();
+  const auto starting = ask("root", {key("b/1")});
+  const auto older = std::exchange(in_flight, {});
+  ASSERT_EQ(older.size(), 2U);
+  grants = {{"alice", {}}, {"root", {}}};
+  now += 1ms;
+  access_output out;
+  core.recheck_all(now, out);
+  for (const auto& check : older)
+    core.on_checked(check.id, errc::none, now, out);
+  collect(out);
+  EXPECT_FALSE(core.is_current());
+  answer_all();
+  EXPECT_EQ(take(starting, update_kind::decided).verdicts, verdict_list{errc::permission_denied});
+  EXPECT_FALSE(core.is_current());
+  tick();
+  take(open, update_kind::revoked);
+  EXPECT_TRUE(core.is_current());
+}
+
 TEST_F(access_core_test, a_late_release_of_a_revoked_range_keeps_its_new_grant_checked) {
   const auto id = watch("alice", {key("b/1")});
   const auto all = std::exchange(grants["alice"], {});

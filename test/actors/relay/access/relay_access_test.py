@@ -24,7 +24,7 @@ from deadlines import LONG_TIMEOUTS, PATIENCE_SECONDS
 from etcd_api import Client
 from leader_events import restart
 from pki import Authority
-from relay_process import Relay
+from relay_process import GrpcProxy, Relay
 from server_process import DIE_WITH_PARENT, ETCD, Server, founding, free_port, wait_until
 
 # isort: split
@@ -177,7 +177,8 @@ class AnyUpstream:
         authority = Authority(self.directory / "ca")
         self.start_member(self.binary(), authority=authority).enable_auth()
         certificate = authority.issue("relay", common_name="root")
-        self.start_relay(*certificate.ctl_flags())
+        # etcd 3.4 cannot report that auth is on.
+        self.start_relay(*certificate.ctl_flags(), f"--allow-anonymous-clients={self.binary() == ETCD}")
         self.assertEqual(self.stream().create(b"k"), NO_USER)
         self.assertEqual(self.subscribe("k").next(), subscriber_process.UNAUTHENTICATED)
 
@@ -238,6 +239,66 @@ class OnTroupe(AnyUpstream, AccessCase):
     def test_an_unrelated_role_change_ends_no_watch(self):
         anonymous = self.start_member(TROUPE, jwt_flag(self.directory))
         self.check_watches_outlive_their_tokens(anonymous, OLD_TOKEN)
+
+    def test_no_relay_delivers_a_write_that_follows_a_revocation(self):
+        anonymous = self.start_member(TROUPE)
+        upper = self.start_relay(*AS_ROOT)
+        self.start_relay(*AS_ROOT, "--prefixes=a/,b/", upstream=upper)
+
+        def watchers(token):
+            streams = [WatchStream(self, relay, token) for relay in (upper, self.relay)]
+            self.assertEqual([each.create(b"a/1") for each in streams], [[], []])
+            return streams
+
+        streams = watchers(None)
+        root = anonymous.enable_auth()
+        root.call("KV/Put", key=b"a/1")
+        self.assertEqual([each.next() for each in streams], [NO_USER] * 2)
+        kept = watchers(root.token)
+        for user, method, fields, end in [
+            ("alice", "UserRevokeRole", {"name": "alice", "role": "alice"}, DENIED),
+            ("bob", "RoleRevokePermission", {"role": "bob", "key": b"a/", "range_end": b"a0"}, DENIED),
+            ("carol", "UserDelete", {"name": "carol"}, EXPIRED),
+        ]:
+            token = root.add_user(user, prefix("READ", b"a/")).token
+            streams, subscriber = watchers(token), self.subscribe("a/1", token=token)
+            self.assertIn("started", subscriber.next())
+            root.call("KV/Put", key=b"a/1")
+            self.assertEqual([each.next() for each in streams + kept], [[b"a/1"]] * 4)
+            self.assertIn("a/1", subscriber.next())
+            root.call(f"Auth/{method}", **fields)
+            root.call("KV/Put", key=b"a/1")
+            self.assertEqual([each.next() for each in streams + kept], [end] * 2 + [[b"a/1"]] * 2)
+            self.assertNotIn("a/1", subscriber.next())
+
+    def test_a_relay_lends_its_certificate_only_while_auth_is_on(self):
+        authority = Authority(self.directory / "ca")
+        anonymous = self.start_member(TROUPE, authority=authority)
+        flags = authority.issue("relay", common_name="root").ctl_flags()
+        plain = Relay(TROUPE, self.directory / "plain", [self.member], flags)
+        unverified = Relay(TROUPE, self.directory / "tls", [self.member], flags).secure(authority, mutual=False)
+        for relay in plain, unverified:
+            self.addCleanup(relay.kill)
+            relay.start()
+
+        def expect_refusals(relay):
+            wait_until(lambda: "--allow-anonymous-clients" in relay.log_path.read_text(), relay.log_tail)
+            with Caller(relay) as caller:
+                wait_until(lambda: "--trusted-ca-file" in caller.status("KV/Range", key=b"k"), "the refusal")
+                for method, fields in ("KV/Put", {"key": b"k"}), ("Maintenance/Snapshot", {}):
+                    self.assertIn("--trusted-ca-file", caller.with_token("ignored").status(method, **fields))
+
+        for relay in plain, unverified:
+            expect_refusals(relay)
+        for relay in (Relay(TROUPE, self.directory / "mutual", [self.member], flags).secure(authority),
+                      Relay(TROUPE, self.directory / "open", [self.member], [*flags, "--allow-anonymous-clients"]),
+                      GrpcProxy(TROUPE, self.directory / "proxy", [self.member], flags)):
+            with relay, Caller(relay) as caller:
+                caller.call("KV/Put", key=b"k")
+        anonymous.enable_auth()
+        plain.wait_ready()
+        self.enterContext(Caller(plain)).login("root").call("Auth/AuthDisable")
+        expect_refusals(plain)
 
     def test_etcdctl_starts_a_watch_after_a_rolling_restart(self):
         members = self.enterContext(founding(3, TROUPE, self.directory, [CHEAP_HASHES]))
