@@ -37,7 +37,7 @@ struct call_metadata {
   std::string remote;
   /// Common name of the client's verified certificate, with `--client-cert-auth`; else empty.
   std::string common_name;
-  /// The call came through the JSON gateway, where a common name is refused while auth is on.
+  /// The call came over plain HTTP, where a common name is no user.
   bool from_gateway = false;
   /// The call comes from the node's own process and is not checked.
   bool trusted = false;

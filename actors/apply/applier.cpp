@@ -137,6 +137,7 @@ void applier_host::publish_auth(const auth_update& update) {
 
 void applier_host::publish(std::vector<mvcc::event>&& events) {
   auto now = core.watched(ready);
+  now.caught_up &= !awaits_recovery || !core.members().published.empty();
   if (!hub || (std::exchange(hub_knows, true) && now == published))
     return;
   watch::publish news{.first = published.revision + 1,
@@ -319,6 +320,7 @@ applier_actor::behavior_type applier_behavior(applier_actor::stateful_pointer<ap
       auto& host = *self->state.host;
       host.hub = introduction.hub;
       host.ready = introduction.ready;
+      host.awaits_recovery = introduction.awaits_recovery;
       // The hub begins with the revision there is; the rest it learns now.
       host.published = {.revision = host.core.watched(host.ready).revision};
       host.hub_knows = false;

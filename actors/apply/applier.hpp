@@ -67,6 +67,8 @@ struct watched_by {
   /// The last entry that may have been applied before the start; changes up to it are no news (see
   /// service::catch_up).
   entry_id ready;
+  /// The state is not ready either before the first publication of a member has recovered it.
+  bool awaits_recovery = false;
 };
 
 /// Introduces the lease manager: it hears of every change of leases from now on, and at once how
@@ -168,6 +170,7 @@ struct applier_host {
   lost_writes_sink repeater;
   publish_sink hub;
   entry_id ready;
+  bool awaits_recovery = false;
   /// The hub was told something at least.
   bool hub_knows = false;
   watched_state published;

@@ -21,6 +21,7 @@
 #include "storage/requests/kv_checks.hpp"
 #include "storage/requests/lease_apply.hpp"
 #include "storage/requests/membership.hpp"
+#include "storage/requests/recovery.hpp"
 #include "storage/requests/request_limits.hpp"
 #include "storage/requests/request_parser.hpp"
 #include "storage/storage_error.hpp"
@@ -76,6 +77,17 @@ public:
 private:
   const quota::quota_store& quotas_;
 };
+
+void apply_recovery(mvcc::store& store, const record::Recovery& recovery,
+                    std::vector<lease_change>& changes) {
+  const auto revision = store.revision();
+  const auto earlier_changes = changes.size();
+  recover(store, recovery, changes);
+  log::info("continuing from an earlier state",
+            {{"revision", revision},
+             {"new-revision", store.revision()},
+             {"ended-leases", changes.size() - earlier_changes}});
+}
 
 void log_verdict(const std::string& folder, quota::folder_state state) {
   if (state == troupepb::QuotaUsage::OPEN)
@@ -367,6 +379,8 @@ rpc_answer store_core::apply_command(const command& what, entry_id at, store_res
   case command_kind::publish_member:
     // Member attributes are not validated before they are proposed; invalid UTF-8 is ignored.
     if (record::PublishMember attributes; service::parse_accepted(attributes, what.body.view())) {
+      if (attributes.has_recovery() && (attributes.member_id() == 0 || known_runs(store_).empty()))
+        apply_recovery(store_, attributes.recovery(), out.leases.changes);
       apply_publication(store_, attributes);
       members_changed_ = true;
     }

@@ -58,6 +58,8 @@ bool backup_reader::next(record& out) {
   if (records_left_ == 0 && !rest_.empty())
     refuse_damaged(file_, "a chunk has more data than its header declares");
   check_order(out);
+  if (at_ == section::meta && out.key == mvcc::skipped_key)
+    events_ = {about_.compacted, about_.compacted, mvcc::skipped_revisions::decode(out.value)};
   if (at_ == section::events)
     check_history(events_.accept(mvcc::decode_event_key(out.key)));
   return true;

@@ -47,7 +47,8 @@ bool is_stores_own(family where, std::string_view key) {
 backup_writer::backup_writer(std::unique_ptr<const mvcc::pinned> state, const taker& by,
                              std::size_t chunk_bytes)
     : state_(std::move(state)), about_(describe(*state_, by)), chunk_bytes_(chunk_bytes),
-      counter_(about_), events_(about_.compacted, about_.compacted) {}
+      counter_(about_),
+      events_(about_.compacted, about_.compacted, mvcc::skipped_revisions::read(state_->view())) {}
 
 void backup_writer::next(std::string& out) {
   ensure(!done(), "a finished backup is not read again");

@@ -64,8 +64,11 @@ private:
       return take_version(one);
     case section::events:
       return take_event(one);
-    case section::member:
     case section::meta:
+      if (one.key == mvcc::skipped_key)
+        batch_->put(family::meta, one.key, one.value);
+      return;
+    case section::member:
     case section::end:
       return;
     }

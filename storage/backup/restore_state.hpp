@@ -31,7 +31,7 @@ struct restored_state {
 /// Writes the state of a backup into an engine that holds none, as the state before the first entry
 /// of a new log (`restore_rules::applied`), and makes it durable. Keys keep their revisions, leases
 /// what is left of their TTL. Members and what else describes the old cluster itself (`meta`) stay
-/// behind, except for the feature level.
+/// behind, except for the feature level and the skipped revisions.
 ///
 /// @throws storage_error `data_damaged` and so on by the reader, `data_foreign` if the engine holds
 /// a state, or a failure of the disk. Then the engine's content is of no use: only at the very end

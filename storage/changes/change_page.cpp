@@ -56,6 +56,9 @@ private:
         || after.revision() > newest_.revision || after.revision() < 1
         || differs(after.bootstrap_id(), newest_.members.bootstrap_id))
       return ChangesResponse::DIVERGED;
+    // A recovery starts a new history.
+    if (after.revision() < store_.snapshot()->skipped().last_resumed())
+      return ChangesResponse::DIVERGED;
     const auto found = store_.journal().find_after(after.index());
     // A position without an index comes from following an older release by a watch.
     if (!found || after.index() == 0)

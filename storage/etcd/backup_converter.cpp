@@ -38,6 +38,7 @@ public:
     for (backup::record one; from_.next(one);)
       take(one);
     finish_floor();
+    write_markers(INT64_MAX);
     write_auth_settings();
     if (floor_ >= 0)
       for (const auto key : {finished_compaction_key, scheduled_compaction_key})
@@ -124,6 +125,8 @@ private:
   }
 
   void take_meta(const backup::record& one) {
+    if (one.key == mvcc::skipped_key)
+      skipped_ = mvcc::skipped_revisions::decode(one.value);
     if (!one.key.starts_with(alarm_prefix))
       return;
     const auto alarm = parse<record::AlarmRecord>(one.value, "an alarm");
@@ -158,6 +161,7 @@ private:
     write_below_floor();
     if (at.main > floor_) {
       finish_floor();
+      write_markers(at.main);
       ++summary_.changes;
       summary_.keys += event.kind == create ? 1 : 0;
       summary_.keys -= event.kind == deletion ? 1 : 0;
@@ -196,6 +200,13 @@ private:
     for (const auto& [key, value] : at_floor_)
       write_next(floor_, value);
     at_floor_.clear();
+  }
+
+  /// Ends each range of skipped revisions with an empty record, as etcd's restore does.
+  void write_markers(std::int64_t before) {
+    for (const auto [after, resumed] : skipped_.ranges())
+      if (resumed > std::max(floor_, last_.main) && resumed < before)
+        write_next(resumed, {});
   }
 
   /// Writes a put with the next sub-revision of `main`.
@@ -244,6 +255,7 @@ private:
   const std::int64_t floor_;
   backup_summary summary_;
   bool has_root_ = false;
+  mvcc::skipped_revisions skipped_;
   /// Encoded KeyValues, by revision.
   std::optional<record_sorter> below_floor_;
   std::uint64_t below_floor_bytes_ = 0;

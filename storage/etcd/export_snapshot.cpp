@@ -41,7 +41,7 @@ void verify_state(const database& file, const export_report& expected,
   progress_meter meter{on_progress, phase::verify, file.pages().bytes()};
   database::key_cursor records{file, meter};
   for (key_record record; records.next(record);)
-    if (index.is_live(record))
+    if (record.kind == key_record::type::put && index.is_live(record))
       keys_hash += mvcc::hash_of(record.kv);
   if (keys_hash != expected.source.keys_hash)
     backup::refuse_damaged(backup_path, "its keys do not match the state hash in the header");

@@ -100,6 +100,18 @@ private:
     }
     if (plan_.is_event(record))
       add_event(record);
+    else if (plan_.keeps_history && record.kind == key_record::type::marker
+             && record.at.main > compacted_)
+      skip_to(record.at.main);
+  }
+
+  /// Only an export of Troupe has a marker above the floor.
+  void skip_to(std::int64_t resumed) {
+    if (resumed < sequence_.expected())
+      fail_gap();
+    skipped_.add({sequence_.expected() - 1, resumed});
+    put(family::meta, mvcc::skipped_key, skipped_.encode());
+    sequence_ = {resumed + 1, compacted_};
   }
 
   void add_live_key(const mvcc::key_value_view& kv) {
@@ -182,6 +194,7 @@ private:
   import_report& report_;
   const std::unique_ptr<storage::write_batch> batch_;
   mvcc::event_sequence sequence_;
+  mvcc::skipped_revisions skipped_;
   /// `records` is a chain over everything written.
   mvcc::state_digest content_;
   std::int64_t events_at_floor_ = 0;

@@ -92,6 +92,10 @@ std::int64_t open_batch::next_revision() {
   return ++state_.revision;
 }
 
+void open_batch::skip_to(std::int64_t resumed) {
+  skips_.push_back({std::exchange(state_.revision, resumed), resumed});
+}
+
 void open_batch::put(std::string_view key, std::string value, lease_id lease, std::int64_t sub) {
   ensure(!key.empty(), "a key is not empty");
   auto& head = this->head(key);
@@ -158,7 +162,10 @@ head_cache::slot& open_batch::head(std::string_view key) {
 }
 
 std::string_view open_batch::stamp_of(const event& change) const {
-  return stamps_[static_cast<std::size_t>(change.at.main - committed_revision_ - 1)];
+  auto index = change.at.main - committed_revision_ - 1;
+  for (const auto [after, resumed] : skips_)
+    index -= resumed < change.at.main ? resumed - after : 0;
+  return stamps_[static_cast<std::size_t>(index)];
 }
 
 void open_batch::write_event(const event& change, std::string_view replaced) {
@@ -334,6 +341,7 @@ open_batch::written open_batch::commit(entry_id applied) {
   engine_.write(*batch_);
   batch_->clear();
   committed_revision_ = state_.revision;
+  skips_.clear();
   return {overlay_.take(), std::exchange(changes_, {}), std::exchange(obsoleted_, {}),
           std::exchange(create_revisions_, {}), std::exchange(stamps_, {})};
 }

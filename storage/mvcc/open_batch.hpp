@@ -45,6 +45,9 @@ public:
   /// Starts a new main revision. @returns it.
   std::int64_t next_revision();
 
+  /// As `store::skip_to`, without the record.
+  void skip_to(std::int64_t resumed);
+
   /// Changes at the newest main revision; `sub` ascends within it.
   void put(std::string_view key, std::string value, lease_id lease, std::int64_t sub);
 
@@ -90,7 +93,7 @@ public:
     storage::version_totals obsoleted;
     /// Of the deleted keys, in the order of their events.
     std::vector<std::int64_t> create_revisions;
-    /// One for each revision.
+    /// One for each revision with events.
     std::vector<std::string> stamps;
   };
 
@@ -131,8 +134,9 @@ private:
   std::vector<count_index::change> changes_;
   std::vector<std::int64_t> create_revisions_;
   std::string stamp_;
-  /// Of the revisions after `committed_revision_`.
+  /// Of the revisions with events after `committed_revision_`.
   std::vector<std::string> stamps_;
+  std::vector<skipped_revisions::range> skips_;
   std::unique_ptr<storage::write_batch> batch_;
   /// Reused for every record.
   std::string record_;

@@ -3,6 +3,7 @@
 #include "messages/errc.hpp"
 #include "messages/ids.hpp"
 #include "storage/mvcc/key_range.hpp"
+#include "storage/mvcc/skipped_revisions.hpp"
 
 #include <cstdint>
 #include <functional>
@@ -50,6 +51,12 @@ public:
   /// The compaction floor, itself still readable; -1 if there never was a compaction.
   virtual std::int64_t compacted() const = 0;
 
+  /// The revisions that count as compacted although they may lie above the floor.
+  virtual const skipped_revisions& skipped() const {
+    static const skipped_revisions none;
+    return none;
+  }
+
   /// Shows the key as of `at` if it exists then. @returns compacted, future_revision, or none (also
   /// when there is no key).
   virtual errc get(std::string_view key, std::int64_t at,
@@ -65,9 +72,9 @@ public:
 
   /// Whether `at` is readable.
   errc check(std::int64_t at) const {
-    if (at > revision())
-      return errc::future_revision;
-    if (at < compacted())
+    if (const auto newest = revision(); at >= newest)
+      return at == newest ? errc::none : errc::future_revision;
+    if (at < compacted() || skipped().next_readable(at) != at)
       return errc::compacted;
     return errc::none;
   }

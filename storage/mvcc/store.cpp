@@ -14,6 +14,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <list>
 #include <mutex>
 #include <utility>
 
@@ -106,6 +107,10 @@ public:
   std::atomic<std::int64_t> compacted;
   /// Published before the batch that erases the events below.
   std::atomic<std::int64_t> events_floor;
+  /// Every value that `skipped` has had, because readers may still refer to it.
+  std::list<skipped_revisions> all_skipped{skipped_revisions::read(engine.latest())};
+  /// Published before the revision that ends its last range.
+  std::atomic<const skipped_revisions*> skipped = &all_skipped.back();
   /// Versions that became obsolete above the engine's floor.
   obsolete_versions obsolete;
 
@@ -149,6 +154,10 @@ public:
 
   std::int64_t compacted() const override {
     return of_.batch.state().compacted;
+  }
+
+  const skipped_revisions& skipped() const override {
+    return *of_.skipped;
   }
 
   errc get(std::string_view key, std::int64_t at, std::optional<key_value>& found) const override {
@@ -242,6 +251,10 @@ public:
     return compacted_;
   }
 
+  const skipped_revisions& skipped() const override {
+    return *of_.skipped;
+  }
+
   errc get(std::string_view key, std::int64_t at, std::optional<key_value>& found) const override {
     const auto readable = check(at);
     return readable == errc::none ? below_.get(key, at, found) : readable;
@@ -297,7 +310,7 @@ public:
       return errc::compacted;
     bool stopped = false;
     bool gap = false;
-    event_sequence sequence{first, floor};
+    event_sequence sequence{first, floor, skipped()};
     const auto begin = event_key({first, 0});
     const auto end = event_key({last + 1, 0});
     of_.engine.latest().visit(family::events, begin.view(), end.view(),
@@ -406,6 +419,17 @@ void store::compact(std::int64_t at) {
   ensure(!state_->txn_open, "no transaction is open");
   state_->batch.compact(at);
   state_->journal.on_compaction(at);
+}
+
+void store::skip_to(std::int64_t resumed) {
+  ensure(!state_->txn_open, "no transaction is open");
+  if (resumed <= revision())
+    return;
+  auto& skipped = state_->all_skipped.emplace_back(*state_->skipped);
+  skipped.add({revision(), resumed});
+  state_->skipped = &skipped;
+  state_->batch.skip_to(resumed);
+  state_->batch.put(family::meta, skipped_key, skipped.encode());
 }
 
 std::uint32_t store::feature_level() const {

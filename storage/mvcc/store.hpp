@@ -107,6 +107,10 @@ public:
   /// below `at` fail. @pre compacted() < at <= revision(); no transaction is open.
   void compact(std::int64_t at);
 
+  /// Continues at the revision `resumed`, which has no events. Those in between are
+  /// `skipped_revisions`. Does nothing unless it is higher. @pre no transaction is open.
+  void skip_to(std::int64_t resumed);
+
   /// The cluster feature level, including the open batch; 0 in a new store.
   std::uint32_t feature_level() const;
 

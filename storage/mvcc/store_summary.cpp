@@ -72,7 +72,8 @@ void store_summary::load(const store_state& opened) {
   check_summary(saved_at >= opened.compacted && saved_at <= opened.revision);
   auto buckets = decode_buckets(record);
 
-  event_sequence sequence{saved_at + 1, opened.compacted};
+  event_sequence sequence{saved_at + 1, opened.compacted,
+                          skipped_revisions::read(engine_.latest())};
   const auto count = [&](std::string_view key, std::string_view value) {
     check_summary(sequence.accept(decode_event_key(key)));
     changed_bytes_ += event_weight_bytes;

@@ -19,9 +19,13 @@ inline constexpr std::string_view summary_key = "_summary";
 /// Earlier releases would hash the record.
 inline constexpr std::uint32_t summary_feature_level = 4;
 
+/// In a restored store, the record of `meta` with the `record::Recovery` that its member proposes.
+inline constexpr std::string_view recovery_key = "_recovery";
+
 /// Whether a record differs between healthy members, and so is part of no hash and of no backup.
 inline bool is_member_local(storage::family where, std::string_view key) {
-  return where == storage::family::meta && (key == summary_key || key == storage::timestamps_key);
+  return where == storage::family::meta
+         && (key == summary_key || key == recovery_key || key == storage::timestamps_key);
 }
 
 /// Saves the count index and the amount of obsolete versions from time to time, so that a start

@@ -33,6 +33,10 @@ public:
     return of_.compacted();
   }
 
+  const mvcc::skipped_revisions& skipped() const override {
+    return of_.skipped();
+  }
+
   errc get(std::string_view key, std::int64_t at,
            std::optional<mvcc::key_value>& found) const override {
     found.reset();

@@ -62,7 +62,8 @@ public:
     }
   }
 
-  troupepb::FindRevisionResponse finish(std::int64_t current) const {
+  troupepb::FindRevisionResponse finish(std::int64_t current,
+                                        const mvcc::skipped_revisions& skipped) const {
     troupepb::FindRevisionResponse response;
     const auto next = first_later_ != 0 ? first_later_ : current + 1;
     response.set_first_later_revision(next);
@@ -72,8 +73,8 @@ public:
         disputed_));
     else if (selected_ == 0)
       response.set_problem("the history has no earlier change with a time; it may be compacted");
-    else if (selected_ + 1 != next)
-      response.set_problem(fmt::format("the time of revision {} is unknown", selected_ + 1));
+    else if (const auto following = skipped.next_with_events(selected_ + 1); following != next)
+      response.set_problem(fmt::format("the time of revision {} is unknown", following));
     else
       response.set_revision(selected_);
     return response;
@@ -110,6 +111,10 @@ troupepb::LogResponse read_change_log(const mvcc::pinned& state, const auth::ran
       : revision{request.start_revision(), std::max<std::int64_t>(request.skip(), 0)};
   const auto last = std::min(request.end_revision() > 0 ? request.end_revision() : INT64_MAX,
                              state.state().revision);
+  if (const auto previous =
+        mvcc::skipped_revisions::read(state.view()).last_with_events(first.main - 1);
+      previous != first.main - 1)
+    response.set_previous_revision(previous);
   if (first.main > last)
     return response;
   const auto work_limit = meter.work() + log_page_work;
@@ -167,7 +172,8 @@ troupepb::AuthorsResponse read_authors(const mvcc::pinned& state, bool shows_aut
 
 std::vector<revision_time> sample_revision_times(const mvcc::pinned& state) {
   const auto newest = state.state().revision;
-  const auto span = newest - std::max<std::int64_t>(state.state().compacted, 1);
+  const auto resumed = mvcc::skipped_revisions::read(state.view()).last_resumed();
+  const auto span = newest - std::max<std::int64_t>({state.state().compacted, resumed, 1});
   const auto step = (span / 100) + 1;
   std::vector<revision_time> result;
   for (auto left = span / step; left >= 0; --left)
@@ -195,7 +201,7 @@ troupepb::FindRevisionResponse find_revision(const mvcc::pinned& state,
   };
   for (; rest; meter.pause_if_due())
     state.view().visit(family::events, *std::exchange(rest, std::nullopt), std::nullopt, add);
-  return search.finish(state.state().revision);
+  return search.finish(state.state().revision, mvcc::skipped_revisions::read(state.view()));
 }
 
 } // namespace troupe::read

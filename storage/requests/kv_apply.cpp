@@ -301,7 +301,7 @@ errc evaluate(const mvcc::source& source, const TxnRequest& request, TxnResponse
 errc check_compaction(const mvcc::source& source, std::int64_t revision) {
   if (revision <= source.compacted())
     return errc::compacted;
-  return revision > source.revision() ? errc::future_revision : errc::none;
+  return source.check(revision);
 }
 
 } // namespace troupe::apply

@@ -38,14 +38,14 @@ void delete_keys(mvcc::store& store, const std::vector<std::string>& keys) {
   }
 }
 
+} // namespace
+
 void end_lease(mvcc::store& store, lease_id lease, const std::vector<std::string>& keys,
                std::vector<lease_change>& changes) {
   delete_keys(store, keys);
   store.erase(family::lease, mvcc::lease_key(lease));
   changes.push_back({lease_change::what::revoked, lease});
 }
-
-} // namespace
 
 bool stored_leases::lease_exists(lease_id lease) const {
   std::string bytes;

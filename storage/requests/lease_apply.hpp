@@ -34,6 +34,10 @@ private:
 errc grant(mvcc::store& store, const etcdserverpb::LeaseGrantRequest& request, log_index at,
            etcdserverpb::LeaseGrantResponse& response, std::vector<lease_change>& changes);
 
+/// Ends a lease that exists, and deletes `keys`, which are all that it has.
+void end_lease(mvcc::store& store, lease_id lease, const std::vector<std::string>& keys,
+               std::vector<lease_change>& changes);
+
 /// Ends the lease and deletes its keys, in their order, as one revision; none if it has no keys.
 /// @returns lease_not_found; request_too_large if it has more than `most` keys.
 errc revoke(mvcc::store& store, const etcdserverpb::LeaseRevokeRequest& request,

@@ -8,6 +8,9 @@ endforeach()
 
 troupe_python_test(backup_run SCRIPT run_test.py ARGUMENTS ${programs} Run WAITS COST 10)
 troupe_python_test(backup_restore SCRIPT restore_test.py ARGUMENTS ${programs} Restore WAITS COST 5)
+troupe_python_test(restore_beside_clients SCRIPT running_clients_test.py ARGUMENTS ${programs} Sample Recovery WAITS COST 20)
+troupe_python_test(restore_beside_clients_long SCRIPT running_clients_test.py ARGUMENTS ${programs} Long
+  LABELS long TIMEOUT 1200)
 troupe_python_test(limited_volume SCRIPT volume_test.py ARGUMENTS ${programs} LimitedVolume WAITS)
 troupe_python_test(live_directory SCRIPT volume_test.py ARGUMENTS ${programs} LiveDirectory WAITS)
 troupe_python_test(backup_export SCRIPT ways_out_test.py ARGUMENTS ${programs} Export WAITS)

@@ -58,23 +58,6 @@ class Moments(MomentsCase):
         self.assertIn("has every write up to", self.undo(member, "key", f"--to-time={moment}", "--accept-nearby"))
         self.assertEqual(self.value(member), b"old")
 
-    def test_each_restore_for_kubernetes_starts_above_the_earlier_ones(self):
-        member = self.running_troupe()
-        newest = self.put(member, b"x")
-        self.record([member]).stop()
-        pair = self.cluster(TROUPE, "pair", 2)
-
-        def restore(member, *flags):
-            shutil.rmtree(member.data_dir, ignore_errors=True)
-            output = self.backup("restore", "--kubernetes", "--revision-margin=500", *member_flags(member), *flags)
-            return re.search(r"of cluster (\w+), revision (\d+)", output).groups()
-
-        for count in (1, 2):
-            first, second = (restore(each) for each in pair)
-            self.assertEqual(first, second)
-            self.assertEqual(int(first[1]), newest + 500 * count)
-        self.assertEqual(int(restore(self.troupe())[1]), newest + 1500)
-
     def test_clock_step_expires_nothing_and_moves_no_time(self):
         member = self.running_troupe()
         clock = SteppedClock(self.home / "clock")
@@ -202,11 +185,11 @@ class LongMoments(MomentsCase):
         self.start(member)
         recorder.wait_for_log("started a new timeline")
 
-    def test_restore_that_cannot_record_its_revision_warns(self):
+    def test_restore_that_cannot_leave_its_marker_warns(self):
         volume = self.use_volume("1m")
         self.record([self.running_troupe()]).stop()
         volume.fill()
-        self.assertIn("its revision is not recorded", self.backup("restore", "--kubernetes"))
+        self.assertIn("needs --accept-cluster=", self.backup("restore"))
 
     def test_restores_a_base_from_under_a_migration_fence_but_not_a_corrupt_one(self):
         etcd = self.etcd()

@@ -83,8 +83,8 @@ class Protection(ProtectionCase):
         shutil.copytree(FIXTURE, self.location)
         for path in (self.location, *self.location.rglob("*")):
             os.chown(path, NOBODY, NOBODY)
-        self.backup("restore", "--kubernetes")
-        self.assertEqual(len(list(self.location.glob("restores/*"))), 2)
+        self.backup("restore")
+        self.assertEqual(len(list(self.location.glob("restores/*"))), 1)
         self.assertEqual({path.stat().st_uid for path in self.location.rglob("*")}, {NOBODY})
 
     def test_hangup_removes_the_restored_store(self):
@@ -236,7 +236,7 @@ class LongProtection(ProtectionCase):
         command = ["setpriv", f"--reuid={NOBODY}", f"--regid={NOBODY}", "--clear-groups", "--pdeathsig=KILL",
                    shutil.copy(TROUPECTL, self.home)]
         self.record([self.running_troupe()], command=command).stop()
-        restored = self.restored("--kubernetes")
+        restored = self.restored()
         self.record([restored], command=command).stop()
         self.assertEqual([span["timeline"] for span in self.spans()], [1, 2])
         subprocess.run([*command, "backup", "verify", f"--from={self.location}"], env=ENVIRONMENT, check=True)

@@ -107,7 +107,7 @@ class RandomFaults(BackupCase):
         self.assertEqual(len(self.spans()), 1, self.recorder.log())
         self.backup("verify")
         for compacted, expected in states:
-            member = self.restored(f"--revision={expected['revision']}")
+            member = self.restored(f"--revision={expected['revision']}", "--as-is")
             with Caller(member) as anonymous:
                 seen = observe(anonymous.login("root"), compacted)
             differing = sorted(name for name in seen | expected if seen.get(name) != expected.get(name))
@@ -213,7 +213,7 @@ class RandomTimes(BackupCase):
             moment, keys = self.random.choice(self.marks)
             highest, lost = revision_of(self.client), time.time()
             self.member.kill()
-            self.member = self.restored(f"--time={moment}", "--kubernetes")
+            self.member = self.restored(f"--time={moment}")
             self.client = self.caller(self.member)
             self.assertGreater(revision_of(self.client), highest, f"seed {SEED}")
             self.states.append(State(lost, time.time(), keys))

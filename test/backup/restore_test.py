@@ -1,4 +1,4 @@
-"""`troupectl backup restore` and `verify`: times, Kubernetes, bad flags and damaged files."""
+"""`troupectl backup restore` and `verify`: times, bad flags and damaged files."""
 
 import random
 import re
@@ -35,40 +35,24 @@ class DamageCase(BackupCase):
 
 
 class Restore(DamageCase):
-    def test_restores_a_time_and_bumps_past_the_newest_revision(self):
+    def test_restores_a_time_and_skips_the_later_revisions(self):
         member = self.running_troupe()
         recorder = self.record([member])
         self.put(member, b"before")
         moment = recorder.mark()
         newest = self.put(member, b"after")
         recorder.stop()
-        flags = (f"--time={moment}", "--kubernetes", "--revision-margin=500")
-        restored = self.restored(*flags)
-        self.assertEqual(self.value(restored), b"before")
-        self.assertEqual(revision_of(self.caller(restored)), newest + 500)
-        self.assertIn("compacted", self.caller(restored).status("KV/Range", key=b"key", revision=newest + 499))
+        for flags in ((), ("--bump-revision=1", "--mark-compacted")):
+            restored = self.restored(f"--time={moment}", *flags)
+            self.assertEqual(self.value(restored), b"before")
+            self.assertGreater(revision_of(self.caller(restored)), newest)
+        self.assertEqual(revision_of(self.caller(self.restored("--bump-revision=500", "--mark-compacted"))), newest + 500)
 
         first, second = self.cluster(TROUPE, "pair", 2)
-        output = self.backup("restore", *member_flags(first), *flags)
+        output = self.backup("restore", *member_flags(first), f"--time={moment}")
         self.assertIn("Understood --time as", output)
         repeated = self.backup("restore", *member_flags(second), *re.search("members with (.*)", output)[1].split())
         self.assertIn(re.search(r"of cluster \w+", output)[0], repeated)
-
-    def test_refuses_to_repeat_the_revisions_of_kubernetes_unless_told_to(self):
-        member = self.running_troupe()
-        recorder = self.record([member])
-        recorder.sync()
-        self.caller(member).call("KV/Put", key=b"/registry/namespaces/kube-system")
-        revision = self.put(member, b"value")
-        recorder.stop()
-        self.assertIn("add --kubernetes", self.backup("restore", "--data-dir=refused", code=128))
-        self.assertFalse((self.home / "refused").exists())
-        self.backup("restore", "--data-dir=bumped", "--bump-revision=1", "--mark-compacted")
-        self.assertEqual(revision_of(self.caller(self.restored("--kubernetes=false"))), revision)
-        first = self.backup("restore", "--kubernetes=false", "--data-dir=a", "--name=a",
-                            "--initial-cluster=a=http://localhost:2380,b=http://localhost:2390")
-        self.assertRegex(first, r"Restore the other members with --segment=\d+ --kubernetes=false\n")
-        self.assertIn("--bump-revision=1000000001 ", self.backup("export", "--to=etcd.db"))
 
     def test_reads_format_1(self):
         shutil.copytree(FIXTURE, self.location)
@@ -97,8 +81,6 @@ class Restore(DamageCase):
             ("--revision=2 --time=14:05", 128, "only one of"),
             ("--accept-nearby", 128, "requires --time"),
             ("--segment=6", 1, "segment 6 is not in the backup"),
-            ("--revision=2 --bump-revision=2 --mark-compacted", 128, "must be above 2"),
-            ("--revision-margin=5", 128, "requires --kubernetes"),
         ]:
             self.assertIn(text, self.backup("restore", *flags.split(), code=code))
         self.assertIn("positive duration", self.ctl("backup", "run", "--to=b", "--keep=7", code=128))
@@ -110,7 +92,8 @@ class EveryFile(DamageCase):
         for path in sorted(path for path in self.location.rglob("*") if path.is_file()):
             for _ in self.damages(path):
                 if revision := self.failed_restore(path):
-                    self.assertEqual(revision_of(self.caller(self.restored(f"--revision={revision}"))), int(revision))
+                    restored = self.restored(f"--revision={revision}", "--as-is")
+                    self.assertEqual(revision_of(self.caller(restored)), int(revision))
 
     def test_verify_detects_each_damage_and_restore_bypasses_a_damaged_base(self):
         member = self.running_troupe()

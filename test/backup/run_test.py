@@ -70,7 +70,7 @@ class Run(BackupCase):
         self.assertNotIn("password of", recorder.log())
         self.assertEqual([span["bases"] for span in self.spans()], [1])
         self.assertEqual({path.stat().st_mode & 0o777 for path in self.location.rglob("*") if path.is_file()}, {0o600})
-        restored = self.caller(self.restored(server_flags=("--enable-v2",)))
+        restored = self.caller(self.restored("--as-is", server_flags=("--enable-v2",)))
         self.assertEqual(observe(restored, 0), observe(self.caller(member), 0))
         self.assertIn(b'"value":"api"', restored.page("/v2/keys/old")[1])
 
@@ -80,7 +80,7 @@ class Run(BackupCase):
         recorder.sync()
         repeated = self.put(member, b"first")
         recorder.stop()
-        successor = self.restored(f"--revision={repeated - 1}")
+        successor = self.restored(f"--revision={repeated - 1}", "--as-is")
         self.put(successor, b"second")
         self.record([successor]).stop()
         spans = self.spans()
@@ -147,7 +147,7 @@ class LongRun(BackupCase):
             recorder.stop()
             self.assertEqual(len(self.spans()), 1)
             self.backup("verify")
-            self.assertEqual(keys_and_leases(self.caller(self.restored())), keys_and_leases(client))
+            self.assertEqual(keys_and_leases(self.caller(self.restored("--as-is"))), keys_and_leases(client))
 
     def test_large_base_and_backlog_are_restored(self):
         member = self.running_troupe()
@@ -285,7 +285,7 @@ class FormatOne(BackupCase):
         recorder.stop()
         self.assertEqual([span["first_revision"] < ahead for span in self.spans()], [True])
         self.backup("verify")
-        self.assertEqual(observe(self.caller(self.restored()), 0), observe(self.caller(member), 0))
+        self.assertEqual(observe(self.caller(self.restored("--as-is")), 0), observe(self.caller(member), 0))
         self.assertEqual(self.value(self.restored(f"--time={new}")), b"new")
         self.assertEqual(self.value(self.restored(f"--time={old}")), b"old")
 

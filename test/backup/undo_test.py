@@ -104,21 +104,41 @@ class Kubernetes(BackupCase):
         self.assertIn("is compacted", self.ctl(*undo, "/registry/namespaces/shop", code=1))
         self.ctl(*undo, f"--from={self.location}", "--exact=/registry/namespaces/shop", "--prefix",
                  *(f"/registry/{resource}/shop/" for resource in RESOURCES))
-        undone, undone_versions = self.objects()
-        self.assertEqual(undone, objects)
+        self.assertEqual(self.objects()[0], objects)
         self.request("POST", f"{NAMESPACE}/configmaps", {"metadata": {"name": "later"}})
 
+        self.ctl("snapshot", "save", "saved.db", f"--endpoints={members[0].url}", *tls)
+        saved = self.objects()
         recorder.stop()
-        self.server.kill()
+
+        self.restore_and_check(members, ("backup", "restore", f"--from={self.location}", f"--revision={max(versions)}"),
+                               (objects, versions))
+        self.restore_and_check(members, ("snapshot", "restore", "saved.db"), saved)
+
+    def restore_and_check(self, members, command, expected):
+        """The API server keeps running. Its cache must drop an object of the discarded history, and follow again."""
+        def cached_names():
+            status, body = self.server.request("GET", f"{NAMESPACE}/configmaps?resourceVersion=0")
+            return status == 200 and [item["metadata"]["name"] for item in json.loads(body)["items"]]
+
+        def create(name):
+            created = self.request("POST", f"{NAMESPACE}/configmaps", {"metadata": {"name": name}})
+            wait_until(lambda: name in (cached_names() or ()), self.server.log_tail)
+            return int(created["metadata"]["resourceVersion"])
+
+        discarded = create("discarded")
         members.kill()
-        members = founding(3, TROUPE, self.home / "second", authority=self.authority)
         for member in members:
-            self.backup("restore", f"--revision={max(versions)}", "--kubernetes", *member_flags(member))
-        self.start_api_server(self.enterContext(members))
-        self.assertEqual(self.objects(), (objects, versions))
-        later = self.request("POST", f"{NAMESPACE}/configmaps", {"metadata": {"name": "later"}})
-        self.assertGreater(int(later["metadata"]["resourceVersion"]), max(undone_versions))
-        stale = f"{NAMESPACE}/configmaps?resourceVersion={max(undone_versions)}&resourceVersionMatch=Exact"
+            shutil.rmtree(member.data_dir)
+            self.ctl(*command, *member_flags(member))
+        members.start()
+        wait_until(lambda: "discarded" not in (cached_names() or ["discarded"]), self.server.log_tail,
+                   5 * PATIENCE_SECONDS)
+        wait_until(lambda: all(self.server.request("GET", f"{NAMESPACE}/{name}")[0] == 200 for name in RESOURCES),
+                   self.server.log_tail)
+        self.assertEqual(self.objects(), expected)
+        self.assertGreater(create(f"after-{command[0]}"), discarded)
+        stale = f"{NAMESPACE}/configmaps?resourceVersion={discarded}&resourceVersionMatch=Exact"
         self.assertEqual(self.server.request("GET", stale)[0], 410)
 
 

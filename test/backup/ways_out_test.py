@@ -93,7 +93,7 @@ class LostRegion(WayOut):
 
         learner.arguments.append("--force-new-cluster")
         self.start(learner)
-        self.assert_serves(learner, expected)
+        self.assertIn("compacted", self.assert_serves(learner, expected).status("KV/Range", key=b"a", revision=missed))
         self.ctl("snapshot", "save", "standby.db", f"--endpoints={learner.address}", ROOT)
         self.stop(learner)
         learner.arguments.remove("--force-new-cluster")
@@ -101,8 +101,7 @@ class LostRegion(WayOut):
         members = Cluster([learner, *others])
         for member in members:
             member.initial_cluster = new_cluster
-            self.ctl("snapshot", "restore", "standby.db", *member_flags(member), "--bump-revision=1000000000",
-                     "--mark-compacted")
+            self.ctl("snapshot", "restore", "standby.db", *member_flags(member))
         members.start()
         root = self.assert_serves(others[0], expected)
         self.assertIn("compacted", root.status("KV/Range", key=b"missed", revision=missed))

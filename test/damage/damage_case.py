@@ -153,7 +153,7 @@ class DamageCase(unittest.TestCase):
         [member] = self.found(1, snapshot=snapshot, name=snapshot.parent.name + "-restored")
         answer = self.call(member, "KV/Range", API.RangeRequest(key=b"\0", range_end=b"\0"))
         response = API.RangeResponse.FromString(answer.payload)
-        old = self.call(member, "KV/Range", API.RangeRequest(key=b"a", revision=2))
+        old = self.call(member, "KV/Range", API.RangeRequest(key=b"a", revision=10**6))
         member.kill()
         self.assertGreater(response.header.revision, 10**9)
         self.assertIn("has been compacted", old.text)

@@ -80,10 +80,11 @@ class Seeded(DamageCase):
         size, is_restored = rng.choice((1, 2, 3, 3, 3, 3)), rng.random() < 0.6
         self.story.append(f"{size} members{', restored' if is_restored else ''}")
         members = (self.found_restored if is_restored else self.found)(size, FLAGS)
+        first = API.RangeResponse.FromString(self.call(members[0], "KV/Range", API.RangeRequest(key=b"a")).payload)
         self.write_some(members, 25)
         self.put(members[0], "large")
         if rng.random() < 0.5:
-            self.do(members[0], "KV/Compact", API.CompactionRequest(revision=15))
+            self.do(members[0], "KV/Compact", API.CompactionRequest(revision=first.header.revision + 14))
         self.flush(members)
         for member in members:
             for folder in ("state", "log"):

@@ -63,7 +63,7 @@ class RoundTrip(MigrationCase):
 
         self.ctl("migrate", f"--endpoints={etcd.url}", ROOT, *member_flags(live))
         self.ctl("snapshot", "save", "etcd.db", f"--endpoints={etcd.url}", ROOT)
-        self.ctl("snapshot", "restore", "etcd.db", *member_flags(restored))
+        self.ctl("snapshot", "restore", "etcd.db", "--as-is", *member_flags(restored))
         self.ctl("alarm", "disarm", f"--endpoints={etcd.url}", ROOT)
         self.start(live, restored, stopped)
         for troupe in (live, restored, stopped):

@@ -147,7 +147,7 @@ class Processes(unittest.TestCase):
             self.start(0)
             self.processes[1].send_signal(signal.SIGCONT)
             self.wait_for_work(range(PROCESSES))
-        for bump in ([], ["--bump-revision=1000000", "--mark-compacted"]):
+        for bump in (["--as-is"], [], ["--bump-revision=1000000", "--mark-compacted"]):
             backup, restored = self.directory / f"{len(bump)}.db", self.directory / "restored"
             self.ctl("snapshot", "save", backup)
             self.wait_for_work(range(PROCESSES))

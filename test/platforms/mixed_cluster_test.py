@@ -201,7 +201,7 @@ class MixedCluster(unittest.TestCase):
                 with self.subTest(source=source.build.name, target=target.name, command=restore[0]):
                     server = Server(target.troupe, self.work / f"{restore[0]}-{source.name}-{target.name}")
                     chroot.run(*target.troupectl, *restore, f"--name={server.name}", f"--data-dir={server.data_dir}",
-                               f"--initial-cluster={server.name}={server.peer_url}",
+                               f"--initial-cluster={server.name}={server.peer_url}", "--as-is",
                                f"--initial-advertise-peer-urls={server.peer_url}")
                     with server:
                         self.assertEqual(contents_of(server, "cluster_id", "members"), expected)

@@ -132,9 +132,9 @@ def pair_with_witness(command, directory, arguments=()):
     return servers
 
 
-def restore(troupectl, backup, server):
+def restore(troupectl, backup, server, *flags):
     """Restores a backup into the data directory of a server that has not started yet."""
     peer = "http://127.0.0.1:2380"  # determines the ids; a member never connects to itself
-    flags = [f"--name={server.name}", f"--initial-cluster={server.name}={peer}"]
+    flags = [*flags, f"--name={server.name}", f"--initial-cluster={server.name}={peer}"]
     flags += [f"--initial-advertise-peer-urls={peer}", f"--data-dir={server.data_dir}"]
     subprocess.run([troupectl, "snapshot", "restore", backup, *flags], check=True, stdout=subprocess.DEVNULL)

@@ -17,6 +17,7 @@ import tempfile
 import unittest
 
 from contents import (
+    ALL_KEYS,
     FIXTURES,
     QUICK_ELECTION,
     QUOTA_AND_AUTHOR_LEVEL,
@@ -116,7 +117,7 @@ class OldData(unittest.TestCase):
 
     def test_restores_a_backup(self):
         self.unpack("backup")
-        restore(PROGRAMS.troupectl, self.server.directory / "backup.db", self.server)
+        restore(PROGRAMS.troupectl, self.server.directory / "backup.db", self.server, "--as-is")
         self.check()
 
     def test_replays_the_log_of_a_data_directory_with_auth(self):
@@ -125,7 +126,7 @@ class OldData(unittest.TestCase):
 
     def test_restores_a_backup_with_auth(self):
         self.unpack("auth_backup")
-        restore(PROGRAMS.troupectl, self.server.directory / "backup.db", self.server)
+        restore(PROGRAMS.troupectl, self.server.directory / "backup.db", self.server, "--as-is")
         self.check_with_auth()
 
     def check_release(self, server, name):
@@ -157,9 +158,23 @@ class OldData(unittest.TestCase):
         for release in PAIR_RELEASES:
             with self.subTest(release):
                 self.unpack(f"pair_{release}")
-                restore(PROGRAMS.troupectl, self.server.directory / "pair/backup.db", self.server)
+                restore(PROGRAMS.troupectl, self.server.directory / "pair/backup.db", self.server, "--as-is")
                 with self.server:
                     self.check_release(self.server, "restored")
+
+    def test_a_default_restore_keeps_the_whole_history_of_each_backup(self):
+        pairs = [(f"pair_{release}", "pair/backup.db", "root") for release in PAIR_RELEASES]
+        for name, backup, user in (("backup", "backup.db", None), ("auth_backup", "backup.db", "root"), *pairs):
+            with self.subTest(name):
+                self.unpack(name)
+                expected = self.expected.get("restored", self.expected)
+                restore(PROGRAMS.troupectl, self.server.directory / backup, self.server)
+                with self.server, Connection(API, self.server, user) as store:
+                    self.assertEqual({at: store.result("KV/Range", **ALL_KEYS, revision=int(at))
+                                      for at in expected["ranges"]}, expected["ranges"])
+                    self.assertEqual(store.events(expected["compacted"], expected["revision"])[:len(expected["events"])],
+                                     expected["events"])
+                    self.assertGreater(store.call("KV/Put", key=b"next").header.revision, expected["revision"] + 10**9)
 
 
 if __name__ == "__main__":

@@ -54,6 +54,8 @@ errc member_view::check_guard(rpc_guard guard, const caller& sender) const {
 bool member_view::needs_current_state(const call_event& call) const {
   if (call.method == rpc_method::auth_authenticate || call.method == rpc_method::relay_check_watch)
     return true;
+  if (limits.awaits_recovery && call.method != rpc_method::diagnostics_status)
+    return rule_of(call.method).path != rpc_path::local_read;
   if ((call.metadata && call.metadata->trusted) || call.method == rpc_method::diagnostics_status)
     return false;
   // The token is newer than this member's state, so the member cannot call it invalid yet.

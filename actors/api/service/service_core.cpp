@@ -255,6 +255,8 @@ void service_core::on(const read_index_reply& reply, time_point now, service_out
 
 void service_core::on(const applied& done, service_output& out) {
   member_->replay.on_applied(done.upto);
+  if (member_->own.is_announced() && std::exchange(member_->limits.awaits_recovery, false))
+    member_->replay = {done.upto, done.upto};
   member_->alarms = done.alarms;
   member_->has_space_reserve = done.has_space_reserve;
   writes_.on(done, out);

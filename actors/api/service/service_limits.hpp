@@ -53,6 +53,9 @@ struct service_limits {
   std::map<rpc_method, std::uint32_t> required_levels;
   /// This member was added to a running cluster, so its state was empty at first.
   bool joined = false;
+  /// The state was restored, and serves no call before this member's announcement is applied: the
+  /// first announcement in the log carries the recovery.
+  bool awaits_recovery = false;
   /// A transaction that names another cluster is refused.
   cluster_id cluster;
   /// Whether changes get a `stamp`, and whether that has the client's address.

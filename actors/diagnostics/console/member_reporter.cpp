@@ -51,6 +51,7 @@ troupepb::MemberDetails member_reporter::details(bool with_load) const {
     std::string{explanation_of(static_cast<health_cause>(counters.health.cause.value()))});
   status.set_revision(store.revision.value_or(0));
   status.set_compact_revision(store.compacted.value_or(0));
+  status.set_resumed_revision(store.resumed);
   status.set_keys(store.keys.value_or(0));
   status.set_auto_compaction(local_.auto_compaction);
   status.set_time(local_.time->unix_seconds());

@@ -460,7 +460,9 @@ void check_compaction(ClusterStatus& cluster) {
   const auto quiet_since = std::max(newest.start_time(), newest.compaction_time());
   if (newest.compact_revision() > 0 && (quiet_since == 0 || cluster.time() - quiet_since < hour))
     return;
-  const auto kept = newest.revision() - std::max<std::int64_t>(newest.compact_revision(), 1);
+  const auto kept =
+    newest.revision()
+    - std::max<std::int64_t>({newest.compact_revision(), newest.resumed_revision(), 1});
   const auto obsolete = kept - newest.keys();
   // Kubernetes first compacts after 10 minutes. By then it has few revisions per key.
   const bool is_due = cluster.time() - quiet_since > 15 * minute || obsolete > 100 * newest.keys();

@@ -54,6 +54,8 @@ struct store_numbers {
   /// -1: there was no compaction.
   std::optional<std::int64_t> compacted;
   std::optional<std::int64_t> keys;
+  /// See `skipped_revisions::last_resumed`.
+  std::int64_t resumed = 0;
 };
 
 /// The metrics of one node, by etcd's names where etcd has the metric, else with the prefix

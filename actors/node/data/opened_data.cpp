@@ -14,6 +14,7 @@
 #include "actors/runtime/resources/thread_defaults.hpp"
 #include "messages/bootstrap_record.hpp"
 #include "messages/command.hpp"
+#include "messages/feature_commands.hpp"
 #include "messages/membership.hpp"
 #include "messages/peer.hpp"
 #include "messages/proto/record.pb.h"
@@ -22,8 +23,12 @@
 #include "storage/engine/rocksdb_engine.hpp"
 #include "storage/mvcc/digest.hpp"
 #include "storage/mvcc/lease_key.hpp"
+#include "storage/mvcc/store_summary.hpp"
 #include "storage/quota/quota_store.hpp"
+#include "storage/requests/change_log.hpp"
+#include "storage/requests/command_envelope.hpp"
 #include "storage/requests/membership.hpp"
+#include "storage/requests/recovery.hpp"
 #include "storage/storage_error.hpp"
 #include "storage/v2/tree.hpp"
 
@@ -32,6 +37,7 @@
 #include <fmt/format.h>
 #include <limits>
 #include <optional>
+#include <ranges>
 #include <utility>
 
 namespace troupe {
@@ -50,6 +56,11 @@ entry founding_entry(const node_config& config, const data_identity& identity) {
     first.members[derive_member_id(founder.peer_urls, config.cluster_token)] = {
       .peer_urls = founder.peer_urls, .name = founder.name};
   return {.id = {{1}, {1}}, .kind = entry_kind::configuration, .payload = encode(first)};
+}
+
+void begin_own_term(opened_data& data) {
+  data.hard.term = data.hard.term + 1;
+  data.hard.voted_for = {};
 }
 
 /// What makes a cluster of this member alone; empty if it is one already. In a term of its own, so
@@ -74,8 +85,7 @@ std::optional<entry> forcing_entry(opened_data& data) {
   for (const auto& [id, member] : everyone)
     if (id != own)
       alone.removed.insert(id);
-  data.hard.term = data.hard.term + 1;
-  data.hard.voted_for = {};
+  begin_own_term(data);
   log::warn("forcing a new cluster with only this member",
             {{"removed-members", everyone.size() - 1}});
   return entry{.id = {data.hard.term, data.log->last().index + 1},
@@ -83,8 +93,46 @@ std::optional<entry> forcing_entry(opened_data& data) {
                .payload = encode(alone)};
 }
 
+/// Returns the time of the newest change with a stamp in the state or the log, or else `now_ms`.
+std::int64_t last_change_ms(const opened_data& data, std::int64_t now_ms) {
+  for (const auto& each : std::views::reverse(data.entries))
+    if (auto what = decode_command(each.payload); what && each.kind == entry_kind::command)
+      if (const auto found = decode_stamp(apply::unwrap(*what).stamp.view()))
+        return found->time_ms;
+  const auto times = read::sample_revision_times(*data.store->pin());
+  return times.empty() ? now_ms : times.back().time_ms;
+}
+
+/// Appends the entries that recover from the writes that this member may lack. They share a write
+/// with the entry that removes the other members, if there is one.
+void add_recovery(opened_data& data, std::int64_t now_ms, std::vector<entry>& added) {
+  if (added.empty())
+    begin_own_term(data);
+  record::PublishMember carrier;
+  carrier.mutable_recovery()->set_moment_ms(last_change_ms(data, now_ms));
+  carrier.mutable_recovery()->set_now_ms(now_ms);
+  for (const auto& payload :
+       {encode_raise_feature_level(apply::recovery_feature_level),
+        encode_command(command_kind::publish_member, carrier.SerializeAsString())})
+    added.push_back({.id = {data.hard.term, data.log->last().index + added.size() + 1},
+                     .kind = entry_kind::command,
+                     .payload = payload});
+}
+
+/// Sets `recovery` if a restore has left one that is still due.
+void read_recovery(opened_data& data, std::int64_t now_ms) {
+  std::string bytes;
+  if (!data.engine->latest().get(storage::family::meta, mvcc::recovery_key, bytes)
+      || !apply::known_runs(*data.store).empty())
+    return;
+  ensure(data.recovery.emplace().ParseFromString(bytes), "a stored recovery is well formed");
+  data.recovery->set_now_ms(now_ms);
+}
+
 /// Raises the boot count, and writes the first entry of a new log.
-void start_boot(opened_data& data, const node_config& config) {
+void start_boot(opened_data& data, const node_config& config, const clock* time) {
+  const auto now_ms = time != nullptr ? time->unix_nanoseconds() / std::micro::den : 0;
+  read_recovery(data, now_ms);
   data.hard.boot = data.hard.boot + 1;
   std::vector<entry> added;
   if (data.log->last() == entry_id{} && !data.identity.joined) {
@@ -103,6 +151,9 @@ void start_boot(opened_data& data, const node_config& config) {
   } else if (config.force_new_cluster) {
     if (auto forcing = forcing_entry(data))
       added.push_back(std::move(*forcing));
+    // A lone member may be an old copy too.
+    if (time != nullptr)
+      add_recovery(data, now_ms, added);
   }
   data.hard.settled = data.hard.settled && added.empty();
   data.log->append(data.hard, added);
@@ -404,7 +455,7 @@ engine_opener rocksdb_inspector() {
 opened_data open_data(const node_config& config, storage::file_system& files,
                       const engine_opener& open_engine, storage::state_files& states,
                       std::function<void(const storage::storage_error&)> on_store_failure,
-                      const engine_opener& inspect) {
+                      const engine_opener& inspect, const clock* time) {
   auto root = absolute_path(config.data_dir);
   data_directory directory{files, root.string()};
   if (!config.force_new_cluster)
@@ -473,7 +524,7 @@ opened_data open_data(const node_config& config, storage::file_system& files,
   if (const auto warning = check_initial_cluster(config, data.identity, in_force(data),
                                                  data.hard.boot != boot_count{}))
     log::warn(*warning, {{"data-dir", data.directory}});
-  start_boot(data, config);
+  start_boot(data, config, time);
   if (config.force_new_cluster)
     clear_diverged(files, data.directory);
   data.incarnation = draw(config, data.identity.member, data.hard.boot);

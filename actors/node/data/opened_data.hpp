@@ -3,8 +3,10 @@
 #include "actors/node/data/data_directory.hpp"
 #include "actors/node/data/quarantine.hpp"
 #include "actors/node/node_config.hpp"
+#include "messages/clock.hpp"
 #include "messages/features.hpp"
 #include "messages/membership.hpp"
+#include "messages/proto/record.pb.h"
 #include "messages/raft.hpp"
 #include "storage/checkpoint/state_files.hpp"
 #include "storage/engine/engine.hpp"
@@ -45,6 +47,8 @@ struct opened_data {
   /// Set if the state on the disk is not to be used: then the store is an empty one in memory,
   /// which nobody reads or writes, and this record tells what the state would.
   std::optional<quarantine_record> quarantine;
+  /// Set if the state was restored, and no member has started on it yet.
+  std::optional<record::Recovery> recovery;
   /// Counts the starts and completions of the engine's flushes: odd while one is running.
   std::shared_ptr<std::atomic<std::uint64_t>> flush_events =
     std::make_shared<std::atomic<std::uint64_t>>(0);
@@ -95,9 +99,11 @@ configuration in_force(const opened_data& data);
 /// cannot write any more.
 /// @param inspect if set, the state is checked through it first, so that a start that is refused
 /// for damage changes no file.
+/// @param time for a recovery (storage/requests/recovery.hpp). Null: a forced start makes none,
+/// which suits only a member that is known to have the whole history.
 opened_data open_data(const node_config& config, storage::file_system& files,
                       const engine_opener& open_engine, storage::state_files& states,
                       std::function<void(const storage::storage_error&)> on_store_failure,
-                      const engine_opener& inspect = nullptr);
+                      const engine_opener& inspect = nullptr, const clock* time = nullptr);
 
 } // namespace troupe

@@ -6,17 +6,21 @@
 #include "actors/node/data/log_directory.hpp"
 #include "actors/node/data/member_directory.hpp"
 #include "actors/node/data/seed.hpp"
+#include "messages/feature_commands.hpp"
 #include "messages/membership.hpp"
 #include "messages/raft.hpp"
 #include "storage/backup/backup_file.hpp"
 #include "storage/changes/replayer.hpp"
 #include "storage/engine/rocksdb_engine.hpp"
 #include "storage/etcd/database.hpp"
+#include "storage/mvcc/store_summary.hpp"
 #include "storage/raft_log/raft_log.hpp"
+#include "storage/requests/recovery.hpp"
 #include "storage/storage_error.hpp"
 
 #include <algorithm>
 #include <array>
+#include <chrono>
 #include <filesystem>
 #include <utility>
 
@@ -102,7 +106,7 @@ void remove_content(const target& where, storage::file_system& files) {
 /// What makes ids of members that restore alike alike, and all others different.
 std::string token_of(const restore_order& order, const std::string& digest) {
   return order.cluster_token + "\n" + digest + std::to_string(order.rules.bump_revision)
-         + (order.rules.mark_compacted ? "c" : "");
+         + (order.rules.mark_compacted ? "c" : "") + (order.recovery ? "r" : "");
 }
 
 struct founding {
@@ -133,18 +137,40 @@ founding found_cluster(const restore_order& order, const std::string& digest) {
 constexpr entry_id restored_entry{{1}, {1}};
 
 /// As the first start of a founding member leaves it, but for the start and what comes before.
-void write_log(const founding& cluster, const std::string& path, storage::file_system& files) {
+void write_log(const founding& cluster, bool recovers, const std::string& path,
+               storage::file_system& files) {
   const auto opened = storage::raft_log::open(
     files, path,
     {.cluster = cluster.identity.cluster, .member = cluster.identity.member, .salt = draw_seed()});
   const entry_id first{restored_entry.term, restored_entry.index + 1};
-  const hard_state hard{.term = first.term, .voted_for = {}, .boot = {}, .commit = first.index};
-  const std::array entries{entry{.id = first,
-                                 .kind = entry_kind::configuration,
-                                 .origin = {},
-                                 .payload = encode(cluster.first)}};
+  std::vector entries{entry{.id = first,
+                            .kind = entry_kind::configuration,
+                            .origin = {},
+                            .payload = encode(cluster.first)}};
+  if (recovers)
+    entries.push_back({.id = {first.term, first.index + 1},
+                       .kind = entry_kind::command,
+                       .payload = encode_raise_feature_level(apply::recovery_feature_level)});
+  const hard_state hard{.term = first.term, .commit = entries.back().id.index};
   opened.log->skip_to(restored_entry);
   opened.log->append(hard, entries);
+}
+
+void store_recovery(storage::engine& engine, const restore_order& order,
+                    const backup::description& source) {
+  auto recovery = *order.recovery;
+  recovery.set_is_bumped(order.rules.bump_revision > 0);
+  if (recovery.moment_ms() == 0) {
+    // etcd's snapshots record no time.
+    const auto taken = source.taken_at != 0
+                         ? std::chrono::sys_seconds{std::chrono::seconds{source.taken_at}}
+                         : std::chrono::file_clock::to_sys(fs::last_write_time(order.backup));
+    recovery.set_moment_ms(taken.time_since_epoch() / std::chrono::milliseconds{1});
+  }
+  const auto batch = engine.make_batch();
+  batch->put(storage::family::meta, mvcc::recovery_key, recovery.SerializeAsString());
+  engine.write(*batch);
+  engine.flush();
 }
 
 /// Writes the source's state into an empty engine, and sets `from`, `state` and `imported` of the
@@ -171,11 +197,13 @@ restored_directory fill(data_directory& directory, const state_loader& load,
     } else {
       digest = load(engine, rules, result);
     }
+    if (order.recovery)
+      store_recovery(engine, order, result.from);
     result.store_bytes = engine.sizes().on_disk;
   }
   const auto cluster = found_cluster(order, digest);
   fs::create_directories(log.parent_path());
-  write_log(cluster, log.string(), files);
+  write_log(cluster, order.recovery != nullptr, log.string(), files);
   directory.found(cluster.identity);
   directory.record_log_path(log.string());
   result.identity = cluster.identity;

@@ -2,12 +2,14 @@
 
 #include "actors/node/data/data_directory.hpp"
 #include "actors/node/node_config.hpp"
+#include "messages/proto/record.pb.h"
 #include "storage/backup/restore_state.hpp"
 #include "storage/etcd/import.hpp"
 #include "storage/fs/file_system.hpp"
 
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <vector>
@@ -51,6 +53,10 @@ struct restore_order {
   /// fails.
   std::function<void(changes::replayer&, const restored_directory& base, backup::restore_rules&)>
     replay = {};
+  /// What the member proposes at its first start; it may differ between members. `replay` may
+  /// still change it. Null: the cluster continues at the restored revision, with all leases.
+  /// Without a `moment_ms`, that is the time of `backup`.
+  std::shared_ptr<record::Recovery> recovery = nullptr;
 };
 
 struct restored_directory {

@@ -565,7 +565,8 @@ core_actors spawn_core(caf::actor_system& system, const node_config& config, ope
   caf::anon_send(core.applier, apply::follow_members{core.supervisor});
   caf::anon_send(core.recipes, recipe::call_through{core.service});
   caf::anon_send(core.applier, apply::propose_to{core.member, core.service});
-  caf::anon_send(core.applier, apply::watched_by{core.hub, data.last_applied_before()});
+  caf::anon_send(core.applier, apply::watched_by{core.hub, data.last_applied_before(),
+                                                 data.recovery.has_value()});
   caf::anon_send(core.applier, apply::leases_managed_by{core.leases});
   caf::anon_send(core.applier, apply::follow_applied{core.member});
   caf::anon_send(core.applier, apply::follow_auth{core.service});

@@ -68,6 +68,8 @@ service::announcement announcement_of(const node_config& config, const opened_da
   published.set_name(config.name);
   for (const auto& url : config.advertise_client_urls)
     published.add_client_urls(url);
+  if (data.recovery)
+    *published.mutable_recovery() = *data.recovery;
   return {.member = data.identity.member,
           .what = {config.name, config.advertise_client_urls, {data.hard.boot, data.incarnation}},
           .command = encode_command(command_kind::publish_member, published.SerializeAsString())};
@@ -240,7 +242,10 @@ service::service_core service_core_of(const node_config& config, const opened_da
   if (data.quarantine)
     limits.out_of_service = "member is quarantined: its state is corrupt and is being replaced "
                             "from another member; use another endpoint";
-  service::service_core core{limits, {data.applied(), data.last_applied_before()}};
+  limits.awaits_recovery = data.recovery.has_value();
+  constexpr entry_id never{{UINT64_MAX}, {UINT64_MAX}};
+  service::service_core core{limits,
+                             {data.applied(), data.recovery ? never : data.last_applied_before()}};
   // A write may arrive before the applier reports the level.
   service::service_output no_calls_yet;
   core.on(feature_status{data.features.level, data.features.bootstrap}, no_calls_yet);

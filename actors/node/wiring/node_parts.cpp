@@ -146,7 +146,8 @@ metrics_of(const node_config& config, const opened_data& data,
                                   .bytes_in_use = sizes.in_use(),
                                   .revision = source->revision(),
                                   .compacted = source->compacted(),
-                                  .keys = store.keys()};
+                                  .keys = store.keys(),
+                                  .resumed = source->skipped().last_resumed()};
   });
   result->add_families(feature_gate_writer(config));
   // A quarantined member has no RocksDB. The HTTP endpoints stop before the engine is closed.
@@ -224,7 +225,7 @@ void node::parts::start() {
     [relay = failures](const storage::storage_error& failure) {
       relay->report(failure.what(), failure.code());
     },
-    rocksdb_inspector());
+    rocksdb_inspector(), time.get());
   if (is_launch) {
     try_to_stamp(*files, data.directory);
     mark_in_use(*files, data.directory);
@@ -291,7 +292,7 @@ void node::parts::start() {
   around.jwt = jwt;
   if (witness_settings)
     around.connect_witness = std::bind_front(&parts::connect_witness, this, *witness_settings);
-  may_replay = is_launch && data.hard.boot > boot_count{1}
+  may_replay = is_launch && (data.hard.boot > boot_count{1} || data.recovery)
                && data.store->applied().index < data.log->last().index;
   const bool lost_log_tail = data.lost.last > data.log->last();
   actors = spawn_core(*core, config, data, std::move(around));

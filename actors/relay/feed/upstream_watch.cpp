@@ -1,6 +1,7 @@
 #include "actors/relay/feed/upstream_watch.hpp"
 
 #include "actors/runtime/log/log.hpp"
+#include "actors/watch/watch_interest.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -68,6 +69,7 @@ void upstream_watch::open() {
       request.set_range_end(keys.end.value_or(std::string(1, '\0')));
     request.set_start_revision(first);
     request.set_prev_kv(previous);
+    request.mutable_filters()->Add(watch::no_skips_filter);
     request.set_fragment(fragments_ == fragments::on);
   }
   watch_ = clients::start_watches(

@@ -76,6 +76,11 @@ history_core::history_core(const mvcc::store& store, history_limits limits)
 
 history_core::part history_core::read(const history_query& query) try {
   const auto snapshot = store_.snapshot();
+  const auto& skipped = snapshot->skipped();
+  if (const auto readable = query.interest.crosses_skips ? skipped.next_readable(query.window.first)
+                                                         : skipped.last_resumed();
+      query.window.first < readable)
+    return {.error = errc::compacted, .floor = std::max(readable, snapshot->events_floor())};
   auto& range = range_of(query, *snapshot);
   const auto shared = range.shared_part.lock();
   auto batch = shared;
@@ -176,7 +181,9 @@ std::shared_ptr<const event_batch> history_core::collect(const history_query& qu
     from = changes.next(block->last + 1);
   }
   work_ += batch->events.size() / 2;
-  batch->last = std::min(batch->last, from - 1);
+  // The next part must not start at a skipped revision.
+  const auto next = snapshot.skipped().next_with_events(std::min(batch->last + 1, from));
+  batch->last = std::min(next - 1, query.window.last);
   return batch;
 }
 

@@ -31,6 +31,8 @@ watch_interest interest_of(const etcdserverpb::WatchCreateRequest& request) {
       result.puts = false;
     else if (filter == etcdserverpb::WatchCreateRequest::NODELETE)
       result.deletions = false;
+    else if (filter == no_skips_filter)
+      result.crosses_skips = false;
   }
   return result;
 }

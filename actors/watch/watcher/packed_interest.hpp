@@ -34,6 +34,7 @@ private:
   static constexpr std::uint8_t with_previous = 4;
   static constexpr std::uint8_t single_key = 8;
   static constexpr std::uint8_t with_end = 16;
+  static constexpr std::uint8_t no_skips = 32;
 
   /// The first key, and behind it the end of the range unless there is none or it follows from the
   /// key.

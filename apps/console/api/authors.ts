@@ -35,21 +35,27 @@ interface WireLog extends Partial<Record<"next_revision" | "next_skip" | "compac
   entries?: { revision: string; author?: WireAuthor; changes: { type?: string; key: string }[] }[];
   shows_authors?: boolean;
   header?: { revision?: string };
+  previous_revision?: string;
 }
 
-/** Visits the changes of the revisions `first` to `last` that the user may read, oldest first. */
+/**
+ * Visits the changes of the revisions `first` to `last` that the user may read, oldest first. If a restore has skipped
+ * the revisions before `first`, `previous` is the last one before them.
+ */
 export async function readLog(
   range: KeyRange, first: bigint, last: bigint, signal: AbortSignal, visit: (change: LogChange) => void,
 ) {
   let page: WireLog = { next_revision: `${first}` };
+  let previous: bigint | undefined;
   while (page.next_revision) {
     const from = { start_revision: page.next_revision, skip: page.next_skip };
     page = await call<WireLog>("keys/log", { ...toWire(range), ...from, end_revision: last }, signal);
+    if (from.start_revision === `${first}` && page.previous_revision) previous = BigInt(page.previous_revision);
     for (const { revision, author = {}, changes } of page.entries ?? []) {
       const stamp = { revision: BigInt(revision), ...parseAuthor(author) };
       for (const { type = "CREATE", key } of changes) visit({ ...stamp, type, key: atob(key) });
     }
   }
   const { header, compact_revision: compacted = 0, shows_authors: showsAuthors = false } = page;
-  return { revision: BigInt(header?.revision ?? 0), compacted: BigInt(compacted), showsAuthors };
+  return { revision: BigInt(header?.revision ?? 0), compacted: BigInt(compacted), showsAuthors, previous };
 }

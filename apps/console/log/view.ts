@@ -19,12 +19,13 @@ async function newestChanges(prefix: Bytes, last: bigint, signal: AbortSignal) {
   for (let span = 256n; ; span *= 4n) {
     const first = last > span ? last - span + 1n : 1n;
     const older: LogChange[] = [];
-    const { compacted, showsAuthors } = await readLog(prefixRange(prefix), first, last, signal, (change) => {
+    const { compacted, showsAuthors, previous } = await readLog(prefixRange(prefix), first, last, signal, (change) => {
       if (older.push(change) > MAX_ROWS + 1) older.shift();
     });
     changes = [...changes, ...older.reverse()];
     if (changes.length > MAX_ROWS || first <= 1n || first <= compacted) return { changes, compacted, showsAuthors };
-    last = first - 1n;
+    last = previous ?? first - 1n;
+    if (previous !== undefined) span = 64n;
   }
 }
 

@@ -13,7 +13,7 @@ troupepb::LogResponse for_each_log_entry(client& server, const paged_range& keys
   request.set_range_end(keys.end);
   request.set_start_revision(first);
   request.set_end_revision(last);
-  for (;;) {
+  for (std::int64_t previous = 0;;) {
     auto page =
       call_own<troupepb::LogResponse>(server, rpc_method::keys_log, request, "log of changes");
     if (needs_authors && !page.shows_authors())
@@ -22,7 +22,10 @@ troupepb::LogResponse for_each_log_entry(client& server, const paged_range& keys
       visit(entry);
     if (last == 0)
       last = page.header().revision();
+    if (request.start_revision() == first && request.skip() == 0)
+      previous = page.previous_revision();
     if (page.next_revision() == 0) {
+      page.set_previous_revision(previous);
       page.mutable_header()->set_revision(last);
       return page;
     }

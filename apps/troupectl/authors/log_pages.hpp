@@ -11,7 +11,7 @@ namespace troupe::ctl {
 
 /// Passes on the entries of `keys` from revision `first` to `last` (0: the current one), oldest
 /// first. A revision may come in several parts. Returns the last page, whose header has the last
-/// revision.
+/// revision, with the `previous_revision` of the first page.
 /// @param needs_authors fails unless the user may see them.
 /// @throws command_failed, call_failed
 troupepb::LogResponse for_each_log_entry(client& server, const paged_range& keys,

@@ -1,6 +1,7 @@
 #include "apps/troupectl/backup/backup_restorer.hpp"
 
 #include "apps/troupectl/backup/backup_clock.hpp"
+#include "apps/troupectl/backup/discarded_history.hpp"
 #include "apps/troupectl/backup/time_selection.hpp"
 #include "apps/troupectl/encryption/key_flags.hpp"
 #include "apps/troupectl/migrate/markers.hpp"
@@ -60,11 +61,10 @@ restored_directory backup_restorer::restore(const backup_moment& moment, restore
     }
     order.backup = file.path();
     check_alarms(*base, order);
-    order.replay = [&, then = order.replay](changes::replayer& store, const auto& made,
-                                            auto& rules) {
-      replay(*base, moment, store);
-      if (then)
-        then(store, made, rules);
+    order.replay = [&](changes::replayer& store, const auto&, auto&) {
+      const auto last = replay(*base, moment, store);
+      if (order.recovery)
+        *order.recovery = describe_discarded(files_, catalog_, moment, last, store.store());
     };
     return run_restore(order, shown_);
   }
@@ -101,8 +101,8 @@ troupepb::BackupSegment backup_restorer::read_segment(const troupepb::BackupBase
   return segment;
 }
 
-void backup_restorer::replay(const troupepb::BackupBase& base, const backup_moment& moment,
-                             changes::replayer& store) {
+std::uint64_t backup_restorer::replay(const troupepb::BackupBase& base, const backup_moment& moment,
+                                      changes::replayer& store) {
   shown_.hide();
   progress line(it_, "revisions replayed");
   const auto first_revision = store.revision();
@@ -113,7 +113,7 @@ void backup_restorer::replay(const troupepb::BackupBase& base, const backup_mome
       auto segment = read_segment(base, number);
       for (auto& change : *segment.mutable_changes()) {
         if (change.revision() > moment.revision && store.revision() == moment.revision)
-          return;
+          return number;
         apply(base, change, store);
       }
       line.update(store.revision() - first_revision, moment.revision - first_revision);
@@ -136,6 +136,7 @@ void backup_restorer::replay(const troupepb::BackupBase& base, const backup_mome
     throw backup_damaged(fmt::format("the changes end at revision {} instead of {}",
                                      store.revision(), moment.revision));
   }
+  return std::min(number, moment.end.number());
 }
 
 void backup_restorer::apply(const troupepb::BackupBase& base, troupepb::Change& change,

@@ -24,8 +24,8 @@ public:
   /// Takes the time of `query` by the wall clock.
   backup_moment find(const moment_query& query);
 
-  /// Sets `backup` of `order`, and runs it. Uses the newest intact base. The order's own `replay`,
-  /// if any, sees the complete state.
+  /// Sets `backup` and `replay` of `order`, fills its `recovery`, and runs it. Uses the newest
+  /// intact base.
   restored_directory restore(const backup_moment& moment, restore_order order);
 
   /// The number of the cluster's hashes that replays have reproduced.
@@ -40,8 +40,9 @@ public:
 private:
   void check_alarms(const troupepb::BackupBase& base, restore_order& order);
   troupepb::BackupSegment read_segment(const troupepb::BackupBase& base, std::uint64_t number);
-  void replay(const troupepb::BackupBase& base, const backup_moment& moment,
-              changes::replayer& store);
+  /// Returns the number of the last segment that it has read.
+  std::uint64_t replay(const troupepb::BackupBase& base, const backup_moment& moment,
+                       changes::replayer& store);
   void apply(const troupepb::BackupBase& base, troupepb::Change& change, changes::replayer& store);
   std::optional<troupepb::SegmentHeader> last_intact(const troupepb::BackupBase& base,
                                                      std::uint64_t last);

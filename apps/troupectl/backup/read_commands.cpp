@@ -11,13 +11,11 @@
 #include "apps/troupectl/system/interrupt.hpp"
 #include "apps/troupectl/system/output_path.hpp"
 #include "apps/troupectl/text/go_text.hpp"
-#include "storage/changes/replayer.hpp"
 
 #include <algorithm>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 #include <ostream>
-#include <ranges>
 #include <set>
 
 namespace troupe::ctl {
@@ -45,8 +43,6 @@ std::chrono::milliseconds period_flag(const context& it, std::string_view name) 
 
 namespace {
 
-constexpr std::string_view default_revision_margin = "1000000000";
-
 const std::vector<flag> backup_read_flags{
   {"from", flag_kind::text, "", "Location of the backup: a directory or s3://BUCKET/PREFIX"},
 };
@@ -62,12 +58,8 @@ std::span<const flag> backup_restore_flags() {
        "With --time: restore the nearest earlier moment if the backup lacks that time"},
       {"segment", flag_kind::count, "0",
        "Moment to restore, as printed by the first member's restore"},
-      {"kubernetes", flag_kind::boolean, "false",
-       "Bump the revision to --revision-margin past the newest recorded one and any earlier "
-       "restore, and mark it compacted"},
+      as_is_flag,
       {"revision", flag_kind::integer, "0", "Revision to restore (default: the newest)"},
-      {"revision-margin", flag_kind::integer, default_revision_margin,
-       "With --kubernetes: more than the number of writes that the backup may have missed"},
       {"time", flag_kind::text, "",
        "Time to restore: '10m ago', RFC 3339, or local '[DATE] 14:05'"},
       {"timeline", flag_kind::count, "0", "Timeline to restore, as shown by 'backup list'"}};
@@ -220,16 +212,6 @@ void refuse_if(bool wrong, const std::string& text) {
     throw command_failed(exit_bad_arguments, text);
 }
 
-void check_bump_flags(const flag_values& flags) {
-  refuse_if(flags.boolean("kubernetes") && flags.given("bump-revision"),
-            "set only one of --kubernetes and --bump-revision");
-  refuse_if(flags.given("revision-margin") && !flags.boolean("kubernetes"),
-            "--revision-margin requires --kubernetes");
-  const auto margin = flags.integer("revision-margin");
-  refuse_if(margin < 1 || margin > std::int64_t{1} << 60,
-            "--revision-margin must be between 1 and 2^60");
-}
-
 moment_query restore_query_of(const flag_values& flags) {
   refuse_if(flags.given("revision") && flags.given("time"),
             "set only one of --revision and --time");
@@ -248,55 +230,21 @@ moment_query restore_query_of(const flag_values& flags) {
   return query;
 }
 
-void bump_for_kubernetes(context& it, backup_restorer& from, const backup_moment& moment,
-                         restore_order& order) {
-  const auto margin = it.flags().integer("revision-margin");
-  const auto recorded = from.catalog().tail.header.highest_revision();
-  const auto earlier = read_raised_revision(from.files(), moment, order);
-  const auto newest = std::max(recorded, earlier.revision);
-  if (newest > INT64_MAX - margin)
-    throw command_failed(exit_error, fmt::format("cannot raise the revision past {}", newest));
-  const bool joins = earlier.by_other_members && earlier.revision - moment.revision >= margin;
-  const auto revision = joins ? earlier.revision : newest + margin;
-  order.rules.bump_revision = revision - moment.revision;
-  order.rules.mark_compacted = true;
-  const auto* origin =
-    newest == recorded ? "the newest recorded revision" : "an earlier restore's revision";
-  it.out << fmt::format("Bumping to revision {}, {}, and marking it compacted\n", revision,
-                        joins ? std::string{"as for the other members"}
-                              : fmt::format("{} past {} {}", margin, origin, newest));
-}
-
 /// Returns flags that select the same state later, when the backup has grown.
-std::string repeatable_flags(const backup_moment& moment, const backup::restore_rules& rules) {
-  auto text =
-    moment.by_revision && moment.revision < moment.end.position().revision()
-      ? fmt::format("--timeline={} --revision={}", moment.end.base().timeline(), moment.revision)
-      : fmt::format("--segment={}", moment.end.number());
-  if (rules.mark_compacted)
-    text += fmt::format(" --bump-revision={} --mark-compacted", rules.bump_revision);
-  return text;
+std::string repeatable_flags(const backup_moment& moment) {
+  return moment.by_revision && moment.revision < moment.end.position().revision()
+           ? fmt::format("--timeline={} --revision={}", moment.end.base().timeline(),
+                         moment.revision)
+           : fmt::format("--segment={}", moment.end.number());
 }
 
 /// The restore is complete, so a failure is only a warning.
-void record_restore(context& it, backup_files& files, const backup_moment& moment,
-                    const restore_order& order, const restored_directory& made) {
-  const auto record = [&](const std::function<void()>& write, const std::string& consequence) {
-    try {
-      write();
-    } catch (const command_failed& error) {
-      it.err << fmt::format("Warning: {}. The restore is complete, but {}\n",
-                            it.for_err(error.what()), consequence);
-    }
-  };
-  if (order.rules.mark_compacted)
-    record([&] { write_raised_revision(files, moment, order); },
-           fmt::format("its revision is not recorded: a later restore for Kubernetes must start "
-                       "well above {}, with a larger --revision-margin",
-                       made.state.revision));
-  const auto cluster = made.identity.cluster.value;
-  record([&] { write_restore_marker(files, cluster); },
-         fmt::format("to continue this backup, 'backup run' needs --accept-cluster={:x}", cluster));
+void record_restore(context& it, backup_files& files, std::uint64_t cluster) try {
+  write_restore_marker(files, cluster);
+} catch (const command_failed& error) {
+  it.err << fmt::format("Warning: {}. The restore is complete, but to continue this backup, "
+                        "'backup run' needs --accept-cluster={:x}\n",
+                        it.for_err(error.what()), cluster);
 }
 
 void warn_of_earlier_timelines(context& it, const backup_catalog& catalog, std::uint64_t timeline) {
@@ -327,48 +275,18 @@ void warn_of_partial_base(context& it, const backup_moment& moment, std::int64_t
            << base_revision << ", and etcd's v2 keys are missing\n";
 }
 
-void check_bump(const backup_catalog& catalog, const backup_moment& moment, std::int64_t bump) {
-  for (const auto& span : std::views::reverse(catalog.spans)) {
-    const auto later = span.end.position().revision() - moment.revision;
-    refuse_if(span.timeline() == moment.end.base().timeline() && bump <= later,
-              fmt::format("--bump-revision must be above {}: the backup has that many later "
-                          "revisions, which clients may have seen",
-                          later));
-  }
-}
-
-void refuse_kubernetes_data(changes::replayer& replayed) {
-  const auto state = replayed.store().snapshot();
-  for (const auto* key : {"compact_rev_key", "/registry/namespaces/kube-system"}) {
-    std::optional<mvcc::key_value> found;
-    refuse_if(state->get(key, state->revision(), found) == errc::none && found,
-              "the backup holds a Kubernetes cluster, whose caches break if revisions repeat; add "
-              "--kubernetes, or --kubernetes=false to keep the revision and the history");
-  }
-}
-
 void restore_member(context& it, backup_restorer& from, const moment_query& query,
-                    restore_order order) {
+                    const restore_order& order) {
   const auto moment = announce_moment(it, it.out, from, query);
-  if (it.flags().boolean("kubernetes"))
-    bump_for_kubernetes(it, from, moment, order);
-  else if (order.rules.mark_compacted)
-    check_bump(from.catalog(), moment, order.rules.bump_revision);
-  else if (!it.flags().given("kubernetes"))
-    order.replay = [](changes::replayer& store, const auto&, auto&) {
-      refuse_kubernetes_data(store);
-    };
-  it.out.flush();
   auto made = from.restore(moment, order);
-  record_restore(it, from.files(), moment, order, made);
+  record_restore(it, from.files(), made.identity.cluster.value);
   it.out << "Restored to " << it.for_out(order.data_dir) << '\n';
   made.imported.reset(); // it describes only the base
   print_restored(it, made);
+  print_recovery(it, order);
   if (order.initial_cluster.size() > 1)
-    it.out << "Restore the other members with " << repeatable_flags(moment, order.rules)
-           << (it.flags().given("kubernetes") && !order.rules.mark_compacted ? " --kubernetes=false"
-                                                                             : "")
-           << "\nThese flags replace --time, --revision and --kubernetes.\n";
+    it.out << "Restore the other members with " << repeatable_flags(moment)
+           << "\nThese flags replace --time and --revision.\n";
   warn_of_partial_base(it, moment, made.from.revision);
   warn_of_single_member(it, order, made);
 }
@@ -387,8 +305,8 @@ int backup_verify(context& it) {
 int backup_restore(context& it) try {
   backup_location(it, "from");
   const auto query = restore_query_of(it.flags());
-  check_bump_flags(it.flags());
-  const auto order = restore_order_of(it);
+  auto order = restore_order_of(it);
+  order.recovery = recovery_of(it);
   check_restore_order(order);
   return with_backup(
     it, [&](backup_restorer& from, restore_progress&) { restore_member(it, from, query, order); });
@@ -413,11 +331,9 @@ int backup_export(context& it) {
       saved.path(), path, {.on_progress = std::bind_front(&restore_progress::update, &shown)});
     shown.hide();
     print_conversion(it, report, path);
-    const auto later = std::max(from.catalog().tail.header.highest_revision(),
-                                read_raised_revision(from.files(), moment, {}).revision)
-                       - moment.revision;
-    notes << "For Kubernetes, add --bump-revision="
-          << later + std::stoll(std::string{default_revision_margin}) << " --mark-compacted\n"
+    constexpr std::int64_t margin = 1'000'000'000;
+    const auto later = from.catalog().tail.header.highest_revision() - moment.revision;
+    notes << "For Kubernetes, add --bump-revision=" << later + margin << " --mark-compacted\n"
           << "If etcd's tool lacks these flags, restart all of Kubernetes' components instead.\n";
     warn_of_partial_base(it, moment, moment.bases.back().position().revision());
   });
@@ -457,7 +373,7 @@ command backup_restore_command() {
     backup_restore_flags(),
     "backup restore --from=/var/backups/troupe --data-dir=/var/lib/troupe\n"
     "backup restore --from=/var/backups/troupe --revision=1200 --data-dir=/var/lib/troupe\n"
-    "backup restore --from=s3://backups/prod --time=14:05 --kubernetes --data-dir=/var/lib/troupe",
+    "backup restore --from=s3://backups/prod --time=14:05 --data-dir=/var/lib/troupe",
     "The directory belongs to a member of a new cluster, as after 'snapshot restore'. Restore\n"
     "every member to the same moment: the first restore prints the flags for the others."};
 }

@@ -82,11 +82,12 @@ private:
   /// revision.
   std::int64_t print_backwards(std::int64_t first, std::int64_t last, std::int64_t compacted) {
     constexpr std::int64_t window = 5000;
-    for (; last >= std::max(first, compacted) && left_ > 0; last -= window) {
+    for (; last >= std::max(first, compacted) && left_ > 0;) {
       std::vector<troupepb::LogEntry> entries;
-      compacted = read(std::max(first, last - window + 1), last, [&](auto& entry) {
-                    entries.push_back(std::move(entry));
-                  }).compact_revision();
+      const auto page = read(std::max(first, last - window + 1), last,
+                             [&](auto& entry) { entries.push_back(std::move(entry)); });
+      compacted = page.compact_revision();
+      last = page.previous_revision() != 0 ? page.previous_revision() : last - window;
       std::ranges::stable_sort(entries, std::greater{}, &troupepb::LogEntry::revision);
       for (const auto& entry : entries)
         print(entry);
@@ -122,7 +123,9 @@ private:
       repeated -= count;
       print(entry);
     });
-    if (page.header().cluster_id() != cluster_ || page.header().revision() < first - 1)
+    skip_start_ = skip_start_.value_or(page.previous_revision());
+    if (page.header().cluster_id() != cluster_ || page.header().revision() < first - 1
+        || (page.previous_revision() != 0 && page.previous_revision() != skip_start_))
       throw command_failed(exit_error, "the cluster was restored or replaced, so changes that were "
                                        "shown may be undone; run the command again");
     if (page.compact_revision() > first)
@@ -169,6 +172,8 @@ private:
   std::int64_t printed_ = 0;
   int printed_changes_ = 0;
   std::uint64_t cluster_ = 0;
+  /// The `previous_revision` at which `follow` began. Another one shows a forced new cluster.
+  std::optional<std::int64_t> skip_start_;
   bool has_warned_ = false;
 };
 

@@ -182,14 +182,13 @@ std::vector<command> etcdctl_commands() {
      "snapshot restore backup.db --data-dir=new\n"
      "snapshot restore backup.db --name=m1 --data-dir=new "
      "--initial-cluster=m1=http://10.0.0.1:2380,m2=http://10.0.0.2:2380 "
-     "--initial-advertise-peer-urls=http://10.0.0.1:2380\n"
-     "snapshot restore backup.db --data-dir=new --bump-revision=1000000000 --mark-compacted",
+     "--initial-advertise-peer-urls=http://10.0.0.1:2380",
      "The data directory must be absent or empty. A server started on it belongs to a new\n"
      "cluster. Restore the same file on each member, with the same --initial-cluster and token.\n"
      "The file may be a snapshot of etcd 3.4 to 3.7; see also 'migrate'.\n"
      "An interrupted restore leaves no usable data directory; run it again.\n"
-     "Set --bump-revision above the number of revisions written since the backup. Clients then\n"
-     "never see a revision twice, and their old watches fail as compacted."},
+     "At its first start, the cluster skips the revisions that clients may have seen, and ends\n"
+     "locks and outdated leases. Under the names etcdctl and etcdutl, it does neither."},
     {"snapshot convert", "--to etcd <backup> <snapshot>",
      "Converts a backup file into a snapshot that etcd can restore", snapshot_convert,
      snapshot_convert_flags, "snapshot convert --to etcd backup.db etcd.db",

@@ -20,6 +20,7 @@
 #include "storage/mvcc/record.hpp"
 
 #include <algorithm>
+#include <array>
 #include <atomic>
 #include <filesystem>
 #include <fmt/ranges.h>
@@ -35,7 +36,7 @@ const std::vector<flag> snapshot_status_flags{identity_flag};
 std::span<const flag> snapshot_restore_command_flags() {
   static const auto all = [] {
     auto flags = snapshot_restore_flags;
-    flags.push_back(identity_flag);
+    flags.append_range(std::array{as_is_flag, identity_flag});
     std::ranges::sort(flags, {}, &flag::name);
     return flags;
   }();
@@ -223,6 +224,7 @@ int snapshot_restore(context& it) try {
   if (it.arguments.size() != 1)
     throw command_failed(exit_bad_arguments, "snapshot restore requires exactly one argument");
   auto order = restore_order_of(it);
+  order.recovery = recovery_of(it);
   order.backup = it.arguments[0];
   if (std::filesystem::is_directory(order.backup) && holds_etcd_data(order.backup))
     throw command_failed(exit_error, order.backup
@@ -243,6 +245,7 @@ int snapshot_restore(context& it) try {
   summary_output(it) << "Snapshot of revision " << made.from.revision << " restored to "
                      << it.for_out(order.data_dir) << '\n';
   print_restored(it, made);
+  print_recovery(it, order);
   warn_of_single_member(it, order, made);
   if (made.imported)
     it.err << "Note: a snapshot in etcd's format has no quotas of prefixes and no authors of "

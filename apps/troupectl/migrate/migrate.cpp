@@ -78,7 +78,7 @@ std::string steps_for_other_members(const context& it, const restore_order& orde
       text += "  " + own_flags(member) + "\n";
     else
       text +=
-        "  troupectl snapshot restore "
+        "  troupectl snapshot restore --as-is "
         + shell_word(snapshot.starts_with('-') ? "./" + snapshot : snapshot) + " "
         + own_flags(member)
         + repeated_flags(it, {"data-dir", "wal-dir", "initial-cluster", "initial-cluster-token",

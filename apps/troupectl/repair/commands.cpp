@@ -18,16 +18,13 @@ namespace {
 
 const std::vector<flag> salvage_flags{
   {"to", flag_kind::text, "", "Snapshot file to create"},
-  {"bump-revision", flag_kind::integer, "1000000000",
-   "How much to raise the revision, so that clients' caches notice the restore"},
 };
 
 std::string unapplied_path(const std::string& output) {
   return output + ".unapplied.jsonl";
 }
 
-void print_salvage(context& it, const salvage_run& run, const std::string& output,
-                   std::int64_t bump) {
+void print_salvage(context& it, const salvage_run& run, const std::string& output) {
   const bool is_complete = run.shortfalls().empty();
   if (it.json_lines()) {
     for (const auto& shortfall : run.shortfalls())
@@ -38,8 +35,8 @@ void print_salvage(context& it, const salvage_run& run, const std::string& outpu
            << "}\n";
     return;
   }
-  it.out << fmt::format("Snapshot saved at {}, with revision {} raised to {}.\n", safe_line(output),
-                        run.revision(), run.revision() + bump)
+  it.out << fmt::format("Snapshot saved at {}, with revision {}.\n", safe_line(output),
+                        run.revision())
          << (is_complete ? "It is complete.\n" : "It is INCOMPLETE:\n");
   for (const auto& shortfall : run.shortfalls())
     it.out << "  " << safe_line(shortfall) << ".\n";
@@ -51,11 +48,8 @@ void print_salvage(context& it, const salvage_run& run, const std::string& outpu
 
 int salvage(context& it) try {
   const auto& output = it.flags().text("to");
-  const auto bump = it.flags().integer("bump-revision");
   if (it.arguments.empty() || output.empty())
     throw command_failed(exit_bad_arguments, "salvage expects data directories, and --to FILE");
-  if (bump <= 0)
-    throw command_failed(exit_bad_arguments, "--bump-revision must be positive");
   it.json_lines(); // refuses other formats before the work
   refuse_member_files(output);
   for (const auto& path : {output, unapplied_path(output)})
@@ -66,7 +60,7 @@ int salvage(context& it) try {
   const interrupt on_signal{[&] { shown.cancel(); }};
   auto file = temporary_file::locked(output + ".part");
   const salvage_run run{it.arguments, [&] { shown.check_canceled(); }};
-  run.save(file, bump);
+  run.save(file);
   if (!run.unapplied().empty()) {
     auto lines = temporary_file::locked(unapplied_path(output) + ".part");
     for (const auto& [key, line] : run.unapplied())
@@ -74,7 +68,7 @@ int salvage(context& it) try {
     lines.commit(unapplied_path(output));
   }
   file.commit(output);
-  print_salvage(it, run, output, bump);
+  print_salvage(it, run, output);
   return run.shortfalls().empty() ? exit_success : exit_error;
 } catch (const restore_canceled&) {
   throw command_failed(exit_interrupted, "interrupted; no snapshot was written");
@@ -102,8 +96,7 @@ std::vector<command> repair_commands() {
      "What one directory lacks comes from the others. It changes none of them, and needs room for\n"
      "the keys in $TMPDIR or /var/tmp. If the snapshot is incomplete, it lists what is missing, "
      "and\n"
-     "the exit status is 1. Restore it on every member with `snapshot restore`: its revision is\n"
-     "already raised and compacted."},
+     "the exit status is 1. Restore it on every member with `snapshot restore`."},
   };
 }
 

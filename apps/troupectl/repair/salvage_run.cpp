@@ -12,7 +12,6 @@
 #include "apps/troupectl/system/scratch_directory.hpp"
 #include "apps/troupectl/text/json_line.hpp"
 #include "storage/backup/backup_writer.hpp"
-#include "storage/backup/restore_state.hpp"
 #include "storage/engine/memory_engine.hpp"
 #include "storage/repair/file_check.hpp"
 #include "storage/repair/rocksdb_files.hpp"
@@ -88,14 +87,12 @@ std::string describe(const mvcc::merge_gap& gap) {
   }
 }
 
-/// A store as a restore with a raised revision would leave it.
-class raised_state final : public mvcc::pinned {
+/// A store with all of its history compacted.
+class compacted_state final : public mvcc::pinned {
 public:
-  raised_state(std::unique_ptr<mvcc::pinned> stored, std::int64_t bump)
-      : stored_(std::move(stored)),
-        state_(backup::apply_rules({stored_->state().revision},
-                                   {.bump_revision = bump, .mark_compacted = true})) {
-    state_.digest = stored_->state().digest;
+  explicit compacted_state(std::unique_ptr<mvcc::pinned> stored)
+      : stored_(std::move(stored)), state_(stored_->state()) {
+    state_.compacted = state_.revision;
   }
 
   const mvcc::store_state& state() const override {
@@ -338,8 +335,8 @@ void salvage_run::keep_unapplied(const etcdserverpb::TxnRequest& txn) {
       keep_unapplied(op.request_delete_range());
 }
 
-void salvage_run::save(temporary_file& file, std::int64_t bump) const {
-  backup::backup_writer writer{std::make_unique<raised_state>(store_->pin(), bump),
+void salvage_run::save(temporary_file& file) const {
+  backup::backup_writer writer{std::make_unique<compacted_state>(store_->pin()),
                                {.cluster = log_.cluster, .now = std::time(nullptr)}};
   for (std::string piece; !writer.done(); piece.clear()) {
     poll_();

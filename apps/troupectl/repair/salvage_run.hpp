@@ -27,8 +27,8 @@ public:
   /// @throws command_failed, std::runtime_error
   salvage_run(const std::vector<std::string>& directories, std::function<void()> poll);
 
-  /// Writes a snapshot whose revision is higher by `bump`, and whose history counts as compacted.
-  void save(temporary_file& file, std::int64_t bump) const;
+  /// Writes a snapshot whose history counts as compacted.
+  void save(temporary_file& file) const;
 
   std::int64_t revision() const {
     return store_->revision();

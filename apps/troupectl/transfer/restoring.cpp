@@ -46,6 +46,10 @@ const std::vector<flag> snapshot_restore_flags{
    "Path to a separate directory for the Raft log (default: log/ in the data directory)"},
 };
 
+const flag as_is_flag{"as-is", flag_kind::boolean, "false",
+                      "Keep the revision and all leases. Clients that saw later writes then miss "
+                      "changes, and locks can return to former holders"};
+
 namespace {
 
 std::string_view participle_of(etcd::phase phase) {
@@ -151,6 +155,11 @@ restore_order restore_order_of(const context& it) {
   return order;
 }
 
+std::shared_ptr<record::Recovery> recovery_of(const context& it) {
+  const bool is_as_is = it.flags().boolean("as-is") || it.how.as_etcdctl() || it.how.as_etcdutl();
+  return is_as_is ? nullptr : std::make_shared<record::Recovery>();
+}
+
 restored_directory run_restore(restore_order order, restore_progress& shown) {
   order.on_progress = [&](std::uint64_t done, std::uint64_t total) {
     shown.update("restored", done, total);
@@ -176,6 +185,13 @@ void print_restored(context& it, const restored_directory& made) {
     it.err << "Warning: the store has " << (made.store_bytes >> 20)
            << " MiB, so under the default quota it may refuse writes; start each member with"
            << flag << '\n';
+}
+
+void print_recovery(context& it, const restore_order& order) {
+  if (order.recovery)
+    it.out << "At its first start, the cluster "
+           << (order.rules.bump_revision > 0 ? "" : "skips to a higher revision, and ")
+           << "ends locks and outdated leases\n";
 }
 
 std::string quota_flag_for(std::uint64_t store_bytes) {

@@ -17,6 +17,9 @@ namespace troupe::ctl {
 /// The flags that describe the new member.
 extern const std::vector<flag> snapshot_restore_flags;
 
+/// Of the two restore commands.
+extern const flag as_is_flag;
+
 class restore_canceled : public std::exception {};
 
 /// Shows the progress of the passes over a file, and stops them on request.
@@ -59,6 +62,10 @@ private:
 /// `backup` and `skip_digest` to the caller.
 restore_order restore_order_of(const context& it);
 
+/// Returns the value for `restore_order::recovery`: null with --as-is, or under the name of one of
+/// etcd's tools.
+std::shared_ptr<record::Recovery> recovery_of(const context& it);
+
 restored_directory run_restore(restore_order order, restore_progress& shown);
 
 /// Returns the stream for a restore's summary. etcdutl writes nothing to standard output.
@@ -69,6 +76,9 @@ void print_import(context& it, const etcd::import_report& report);
 
 /// Prints the new member's IDs and, for an etcd file, what was and was not imported.
 void print_restored(context& it, const restored_directory& made);
+
+/// Prints what the first start will change, if anything.
+void print_recovery(context& it, const restore_order& order);
 
 /// A space and a --quota-backend-bytes flag of at least twice the store's size. Empty if the store
 /// takes less than 80% of the default quota.

@@ -105,10 +105,11 @@ class Backup(Running):
         members = self.restore(saved, 3)
         self.assertEqual(len(self.hashes(members)), 1)
         self.assertEqual(self.hashes(members, revision), self.hashes(old, revision))
+        resumed = self.statuses(members[:1])[members[0]]["header"]["revision"]
         for member in members:
             self.assertEqual(etcdctl([member], "get", "old", "--rev=2", "--print-value-only"), "first\n")
             etcdctl([member], "put", "new", member.name)
-        self.assertEqual(self.statuses(members[:1])[members[0]]["header"]["revision"], revision + 3)
+        self.assertEqual(self.statuses(members[:1])[members[0]]["header"]["revision"], resumed + 3)
 
         # Whoever comes later gets what was restored, though no entry of the new log has it.
         fourth = self.joiner("m4", members)

@@ -303,7 +303,7 @@ class LargeLimits(LimitCase):
         recorder = self.record([self.relay], "--interval=1h", f"--encrypt-to={self.home / 'public'}")
         recorder.wait_for_log("stored a base")
         recorder.kill()
-        restored = self.restored("--identity=key", "--kubernetes", f"--revision-margin={1 << 60}")
+        restored = self.restored("--identity=key", f"--bump-revision={1 << 60}", "--mark-compacted")
         self.assertEqual(self.value(restored), b"value")
         self.assertGreater(self.put(restored, b"next"), 1 << 60)
 

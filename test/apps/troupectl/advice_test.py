@@ -126,14 +126,6 @@ class Members(AdviceCase):
 
 
 class Backups(AdviceCase):
-    def test_a_restore_for_kubernetes_keeps_quotas_and_authors(self):
-        member = self.running_troupe()
-        self.populate(member)
-        self.caller(member).call("KV/Put", key=b"compact_rev_key")
-        self.record([member]).stop()
-        refusal = self.backup("restore", "--data-dir=refused", code=128)
-        self.assert_intact(self.restored(re.search(r"add (--\w+)", refusal)[1]))
-
     def test_removing_the_record_of_a_volume_leaves_its_backup_alone(self):
         member, volume = self.running_troupe(), self.home / "volume"
         self.populate(member)

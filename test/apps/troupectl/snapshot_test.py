@@ -113,7 +113,7 @@ class Snapshots(unittest.TestCase):
         self.client("put", "kept", "after the backup")
         history = json.loads(self.client("get", "gone", "--rev=4", "-w", "json"))["kvs"]
         after = self.restored(saved)
-        self.assertEqual(self.revision(after), 5)
+        self.assertIn("compacted", self.client("get", "kept", "--rev=6", server=after, code=1))
         self.assertEqual(json.loads(self.client("get", "gone", "--rev=4", "-w", "json", server=after))["kvs"], history)
         self.assertEqual(self.client("get", "kept", server=after), "kept\n2\n")
         shown = self.client("lease", "timetolive", lease, "--keys", server=after)
@@ -149,7 +149,7 @@ class Snapshots(unittest.TestCase):
                 self.assertGreater(self.status(saved)["revision"], 0)
         first = self.status(self.save("one"))
         self.assertEqual(first, self.status(self.save("two", program=ETCDCTL)))
-        after = self.restored(self.home / "one")
+        after = self.restored(self.home / "one", "--as-is")
         everything = ("get", "--prefix", "", "-w", "json")
         self.assertEqual(json.loads(self.client(*everything))["kvs"], json.loads(self.client(*everything, server=after))["kvs"])
         self.assertEqual(self.status(self.save("three", server=after))["revision"], first["revision"])
@@ -289,7 +289,7 @@ class Snapshots(unittest.TestCase):
             try:
                 after.wait_ready()
                 self.assertNotIn("restoring", content)
-                self.assertEqual(self.revision(after), 41)
+                self.assertIn("large39", self.client("get", "large39", "--keys-only", "--rev=41", server=after))
                 after.kill()
                 subprocess.run(["rm", "-r", str(after.data_dir)], check=True)
             except ServerFailed as failed:
@@ -300,7 +300,7 @@ class Snapshots(unittest.TestCase):
             self.restore(saved, after)
             after.start()
             after.wait_ready()
-            self.assertEqual(self.revision(after), 41)
+            self.assertIn("large39", self.client("get", "large39", "--keys-only", "--rev=41", server=after))
 
 
 if __name__ == "__main__":
