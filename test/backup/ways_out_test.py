@@ -3,6 +3,7 @@
 import json
 import re
 import subprocess
+import urllib.request
 
 from backup_case import ENVIRONMENT, TROUPE, BackupCase, main, member_flags
 
@@ -36,6 +37,14 @@ class WayOut(BackupCase):
 
 
 class Export(WayOut):
+    def test_v2_keys_are_left_out_only_on_request(self):
+        member = self.running_troupe("--enable-v2")
+        urllib.request.urlopen(urllib.request.Request(f"{member.url}/v2/keys/k", b"value=v", method="PUT")).close()
+        self.record([member]).stop()
+        self.assertIn("--drop-v2", self.backup("export", "--to=etcd.db", code=1))
+        self.assertEqual(list(self.home.glob("etcd.db*")), [])
+        self.backup("export", "--to=etcd.db", "--drop-v2")
+
     def test_etcd_serves_a_moment_of_an_encrypted_backup_without_a_running_troupe(self):
         subprocess.run(["age-keygen", "-o", self.home / "key"], check=True, capture_output=True)
         public_key = re.search(r"age1\w+", (self.home / "key").read_text())[0]

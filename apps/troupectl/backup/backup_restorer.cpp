@@ -4,9 +4,9 @@
 #include "apps/troupectl/backup/discarded_history.hpp"
 #include "apps/troupectl/backup/time_selection.hpp"
 #include "apps/troupectl/encryption/key_flags.hpp"
-#include "apps/troupectl/migrate/markers.hpp"
 #include "storage/changes/replayer.hpp"
 #include "storage/etcd/database.hpp"
+#include "storage/etcd/migration_fence.hpp"
 #include "storage/etcd/schema.hpp"
 #include "storage/fs/temporary_file.hpp"
 #include "storage/storage_error.hpp"
@@ -82,7 +82,7 @@ void backup_restorer::check_alarms(const troupepb::BackupBase& base, restore_ord
     if (const auto alarm = etcd::decode_alarm(records.key());
         alarm && alarm->type == etcd::alarm_record::corrupt)
       ids.push_back(alarm->member.value);
-  if (!ids.empty() && !migration_markers::is_fence(ids)) {
+  if (!ids.empty() && !etcd::is_migration_fence(ids)) {
     const auto text = "backup file " + base.file()
                       + " has a CORRUPT alarm: the etcd members disagreed about their data. "
                         "'backup restore' needs --ignore-corrupt-alarm for it";

@@ -74,7 +74,7 @@ std::span<const flag> backup_restore_flags() {
 
 std::span<const flag> backup_export_flags() {
   static const auto all = [] {
-    std::vector<flag> flags;
+    std::vector<flag> flags{drop_v2_flag};
     for (const auto* name :
          {"accept-nearby", "from", "identity", "revision", "segment", "time", "timeline"})
       flags.push_back(*std::ranges::find(backup_restore_flags(), name, &flag::name));
@@ -327,8 +327,10 @@ int backup_export(context& it) {
     const auto moment = announce_moment(it, notes, from, query);
     auto saved = temporary_file::unnamed(scratch_directory());
     scratch_store{from, moment}.save(saved, shown);
-    const auto report = etcd::export_snapshot(
-      saved.path(), path, {.on_progress = std::bind_front(&restore_progress::update, &shown)});
+    const auto report =
+      etcd::export_snapshot(saved.path(), path,
+                            {.on_progress = std::bind_front(&restore_progress::update, &shown),
+                             .drop_v2 = it.flags().boolean("drop-v2")});
     shown.hide();
     print_conversion(it, report, path);
     constexpr std::int64_t margin = 1'000'000'000;

@@ -50,15 +50,6 @@ migration_markers::stage migration_markers::stage_of(std::uint64_t marker) {
   return static_cast<stage>((marker & ~marker_tag_mask) >> marker_state_bits);
 }
 
-bool migration_markers::is_fence(const std::vector<std::uint64_t>& ids) {
-  // Each process first raises a marker whose 26 low bits are fixed.
-  const auto fenced = static_cast<std::uint64_t>(stage::fenced) << marker_state_bits
-                      | (marker_hash({}) & marker_state_mask);
-  return std::ranges::all_of(ids, [&](std::uint64_t id) {
-    return std::ranges::count(ids, (id & marker_tag_mask) | fenced) > 0;
-  });
-}
-
 migration_markers::tally migration_markers::compare(const std::vector<std::uint64_t>& ids,
                                                     std::uint64_t own) const {
   tally result;

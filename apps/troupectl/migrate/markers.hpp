@@ -28,9 +28,6 @@ public:
 
   static stage stage_of(std::uint64_t marker);
 
-  /// Returns whether the member IDs of etcd's CORRUPT alarms are all markers of some migration.
-  static bool is_fence(const std::vector<std::uint64_t>& ids);
-
   /// Both are comma-separated member names.
   struct tally {
     /// Have not reached the stage.
