@@ -96,8 +96,9 @@ void experiment::add_switch(std::string name, std::string help) {
     throw std::invalid_argument{"there is a switch called '" + name + "' already"};
 }
 
-void experiment::always(std::string name, predicate holds) {
+void experiment::add_always(std::string name, predicate holds, bool is_mutable) {
   add_property(definition_->always, std::move(name), std::move(holds));
+  definition_->always.back().is_mutable = is_mutable;
 }
 
 void experiment::set_memory_checker(detail::memory_checker check) {

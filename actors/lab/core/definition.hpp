@@ -30,6 +30,8 @@ struct property {
   memory_checker with_memory = {};
   /// For a history checker: it accepts every prefix of a history that it accepts.
   bool is_prefix_closed = false;
+  /// For an `always`: `check` may remember earlier states.
+  bool is_mutable = false;
 };
 
 /// Everything that the user has declared. Read-only during runs, and shared by their threads.

@@ -245,6 +245,12 @@ private:
     if (is_time_read_)
       throw incomplete_search{
         "a property reads the time, which stands still in this search; run seeds"};
+    for (const auto& each : experiment_.always)
+      if (each.is_mutable && !each.with_memory)
+        throw incomplete_search{
+          fmt::format("\"{}\" is a mutable lambda, which sees only one path to "
+                      "each state; use always(name, memory, function)",
+                      each.name)};
     if (options_.safety_only)
       return;
     const auto refuse = [](const std::string& reason) {
@@ -421,9 +427,6 @@ private:
             "crashes within a step, torn writes, and nodes that stay down"};
     if (bounds_.crashes > 0 && bounds_.losses == 0)
       gaps.emplace_back("messages that a crash loses, which count as losses");
-    if (width_ - memories_at_ < experiment_.always.size())
-      gaps.emplace_back(
-        "if a property is a mutable lambda: all but one of the paths to each state");
     if (!experiment_.interners.empty())
       gaps.emplace_back(
         "what a node remembers outside its merged state, unless it shows on a sampled path");

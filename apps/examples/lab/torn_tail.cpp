@@ -148,18 +148,19 @@ int main(int argc, char** argv) {
   e.add_switch("trust-torn-tail", "Take an unreadable write for one that was never acknowledged.");
   e.add_switch("never-drop", "Keep waiting although another member's write is torn too.");
   // Damage beside a torn write looks like a power cut, so rule 3 can lose the entry then.
-  e.always(
-    "one damaged tail loses no acknowledged write",
-    [is_acknowledged = false, torn_ones = std::set<lab::node_id>{}](const lab::world& w) mutable {
-      bool leader_lacks_it = false;
-      for (const auto& node : w.states<member_state>()) {
-        is_acknowledged = is_acknowledged || node.state.is_acknowledged;
-        if (node.state.waits)
-          torn_ones.insert(node.id);
-        leader_lacks_it = leader_lacks_it || (node.state.leads && !node.state.disk.has_entry);
-      }
-      return !is_acknowledged || !leader_lacks_it || torn_ones.size() > 1;
-    });
+  e.always("one damaged tail loses no acknowledged write",
+           std::pair{false, std::set<lab::node_id>{}}, [](auto& memory, const lab::world& w) {
+             auto& [is_acknowledged, torn_ones] = memory;
+             bool leader_lacks_it = false;
+             for (const auto& node : w.states<member_state>()) {
+               is_acknowledged = is_acknowledged || node.state.is_acknowledged;
+               if (node.state.waits)
+                 torn_ones.insert(node.id);
+               leader_lacks_it =
+                 leader_lacks_it || (node.state.leads && !node.state.disk.has_entry);
+             }
+             return !is_acknowledged || !leader_lacks_it || torn_ones.size() > 1;
+           });
   e.eventually("a leader is elected",
                [](const lab::world& w) { return w.count(&member_state::leads, true) > 0; });
   e.sometimes("a member with a torn tail leads", [](const lab::world& w) {

@@ -14,6 +14,7 @@
 #include <troupe/lab/node_type.hpp>
 #include <troupe/lab/report.hpp>
 #include <troupe/lab/world.hpp>
+#include <type_traits>
 #include <typeinfo>
 #include <utility>
 #include <vector>
@@ -52,7 +53,7 @@ struct node_options {
 };
 
 /// A protocol, its faults and its properties. The functions that define it throw
-/// `std::invalid_argument` for a bad name or number.
+/// `std::invalid_argument` for a bad name, number or message type.
 ///
 /// Runs are parallel, so nodes must not share mutable data. Each run has its own copy of each
 /// checker, so a `mutable` lambda can remember earlier states.
@@ -100,11 +101,15 @@ public:
   void add_switch(std::string name, std::string help);
 
   /// `holds` must be true after every step of every run.
-  void always(std::string name, predicate holds);
+  template <class Function = predicate>
+  void always(std::string name, Function holds) {
+    add_always(std::move(name), std::move(holds),
+               !std::is_invocable_v<const Function&, const world&>);
+  }
 
   /// The same for `bool holds(Memory&, const world&)`, which remembers earlier states in its first
-  /// argument only. An exhaustive search can compare that, unlike the captures of a `mutable`
-  /// lambda. `Memory` must be copyable and have `<`.
+  /// argument only. An exhaustive search needs this form in place of a `mutable` lambda.
+  /// `Memory` must be copyable and have `<`.
   template <class Memory, class Function>
   void always(std::string name, Memory initial, Function holds) {
     always(std::move(name), [holds, memory = initial](const world& w) mutable {
@@ -171,6 +176,7 @@ public:
 
 private:
   void add_group(std::string name, unsigned count, detail::node_type type, node_options options);
+  void add_always(std::string name, predicate holds, bool is_mutable);
   void set_interner(const std::type_info& state, detail::state_interner intern);
   /// These apply to the `always` property or the history checker that was added last.
   void set_memory_checker(detail::memory_checker check);

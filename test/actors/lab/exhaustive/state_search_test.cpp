@@ -333,6 +333,14 @@ TEST(lab_exhaustive, gives_a_mutable_property_the_states_of_one_run) {
   EXPECT_EQ(steps_of(explore(tested)).size(), 6U);
 }
 
+TEST(lab_exhaustive, does_not_pass_a_mutable_property) {
+  auto tested = make_countdown();
+  tested.always("remembers", [calls = 0](const world&) mutable { return ++calls > 0; });
+  const auto result = explore(tested);
+  EXPECT_FALSE(result.passed());
+  EXPECT_THAT(result.coverage->incomplete, HasSubstr("use always(name, memory, function)"));
+}
+
 TEST(lab_exhaustive, checks_linearizability) {
   using model = register_model;
   auto tested = make_peers([](self_type, me_type me) {
@@ -361,7 +369,7 @@ TEST(lab_exhaustive, lists_what_it_does_not_cover) {
   EXPECT_TRUE(result.passed()) << result;
   EXPECT_THAT(text_of(result), HasSubstr("did NOT reach \"impossible\""));
   for (const char* gap :
-       {"settles", "final", "flood", "generator", "random range", "within a node", "mutable"})
+       {"settles", "final", "flood", "generator", "random range", "within a node"})
     EXPECT_THAT(result.coverage->not_covered, Contains(HasSubstr(gap)));
 }
 
