@@ -7,6 +7,7 @@
 #include "actors/mesh/tcp_transport.hpp"
 #include "actors/runtime/log/log.hpp"
 
+#include <algorithm>
 #include <array>
 #include <caf/send.hpp>
 #include <random>
@@ -55,6 +56,7 @@ kv::put ownership::remind(const std::string& name, reminder::time due) const {
                   "a reminder needs caf::reacts_to<troupe::reminder> in the actor's interface");
   meshes::require(name.size() <= meshes::max_name_bytes && name.find('/') == std::string::npos,
                   "a reminder's name must have at most 1024 bytes, and no slash");
+  meshes::require(due >= reminder::time{}, "a reminder cannot be due before 1970");
   return {meshes::reminder_key(prefix, due, id(), name)};
 }
 
@@ -63,7 +65,7 @@ kv::put ownership::remind(const std::string& name, std::chrono::milliseconds del
 }
 
 kv::erase ownership::cancel_reminder(const std::string& name, reminder::time due) const {
-  return {remind(name, due).key};
+  return {remind(name, std::max(due, reminder::time{})).key};
 }
 
 const caf::strong_actor_ptr& ownership::router() const {

@@ -79,8 +79,8 @@ public:
   /// Returns an operation for `commit` that stores a wake-up. When it is due, the actor is started
   /// if necessary, and gets a `reminder` until it has handled one and finished its commits. The
   /// name and the time together identify it, so it replaces no earlier one.
-  /// @throws kv::error if the interface lacks `caf::reacts_to<reminder>`, or the name has a slash
-  /// or over 1,024 bytes.
+  /// @throws kv::error if the interface lacks `caf::reacts_to<reminder>`, the name has a slash or
+  /// over 1,024 bytes, or the time is before 1970.
   kv::put remind(const std::string& name, reminder::time due) const;
   kv::put remind(const std::string& name, std::chrono::milliseconds delay) const;
 

@@ -252,9 +252,11 @@ TEST_F(mesh_reminders, of_a_backlog_all_fire_and_later_ones_stay) {
   EXPECT_EQ(a.counts.handled, 600);
 }
 
-TEST_F(mesh_reminders, need_a_handler_and_a_valid_name) {
+TEST_F(mesh_reminders, need_a_handler_and_a_valid_name_and_time) {
   auto& a = join("a");
   EXPECT_THAT(a.failure(host(a)["x"], "a/b 0").what(), testing::HasSubstr("no slash"));
+  EXPECT_THAT(a.failure(a.mesh.entities<probe>("many")["y"], "early -3000000000000").what(),
+              testing::HasSubstr("before 1970"));
   const auto deaf = a.mesh.host_singleton(
     "deaf", [](probe::pointer, const ownership& owner) -> probe::behavior_type {
       return {[=](const std::string& name) { return owner.remind(name, 1s).key; }};
