@@ -3,7 +3,6 @@
 #include "actors/mesh/framed_connection.hpp"
 #include "actors/net/dialer.hpp"
 #include "actors/peer/acceptor.hpp"
-#include "actors/runtime/log/log.hpp"
 #include "actors/runtime/monotonic_clock.hpp"
 
 #include <algorithm>
@@ -78,9 +77,11 @@ public:
     if (is_wildcard(advertised_.host))
       throw std::invalid_argument{"other processes cannot connect to " + to_string(advertised_)
                                   + "; set mesh_options::advertise"};
-    if (!tls_ && !is_loopback(bound.host))
-      log::warn("the mesh port has no TLS: any program that reaches it can send to the actors",
-                {{"address", to_string(bound)}});
+    const bool authenticates = tls_ && options.tls->client_certificates && !options.tls->ca.empty();
+    if (!authenticates && !is_loopback(bound.host) && !options.allow_unauthenticated)
+      throw std::invalid_argument{"any program that reaches " + options.listen
+                                  + " could send to the actors; set mesh_options::tls with a CA "
+                                    "and client certificates, or allow_unauthenticated"};
   }
 
   ~tcp_transport() override {

@@ -120,6 +120,11 @@ void serve(const definition& experiment, const serve_options& options, std::ostr
 
   const stop_signals signals;
   auto listener = listen_tcp(addresses.at(id - 1), {.backlog = SOMAXCONN});
+  if (!is_loopback(local_end(listener.get()).host) && !options.allow_unauthenticated)
+    throw std::invalid_argument{
+      fmt::format("any program that reaches {} could send to the node; use a "
+                  "loopback address, or --allow-unauthenticated in a trusted network",
+                  to_string(addresses.at(id - 1)))};
   const auto lock = open_directory(directory, identity_of(experiment, id));
   event_log log{out, name};
   log.print("start", fmt::format("listening on {} without authentication; data in {}",

@@ -24,6 +24,8 @@ struct serve_options {
   /// Client addresses of a Troupe cluster. Required if and only if the experiment has one.
   std::vector<std::string> endpoints = {};
   std::set<std::string> switches = {};
+  /// Permits an address beyond loopback.
+  bool allow_unauthenticated = false;
 };
 
 /// Runs one node on a real network and disk, and prints its events to `out`. Connections are

@@ -73,11 +73,11 @@ flag_groups flags_of(const definition& experiment) {
                 "ports from {}.",
                 first_default_port);
   flags.process = {
-    cli::value_flag(
-      "serve", "NODE",
-      "Run this node (name or id) as a real process. Its port has no authentication or "
-      "encryption: use a trusted network."),
+    cli::value_flag("serve", "NODE", "Run this node (name or id) as a real process."),
     cli::value_flag("peers", "HOST:PORT,...", peers),
+    cli::switch_flag(
+      "allow-unauthenticated",
+      "Listen beyond loopback, although the port has no authentication or encryption."),
     cli::value_flag("data-dir", "DIR", "The node's disk. Default: EXPERIMENT-NODE.lab."),
     cli::value_flag("endpoints", "HOST:PORT,...",
                     "Client addresses of the Troupe cluster, if the experiment has one."),
@@ -294,7 +294,8 @@ int serve_node(const definition& experiment, const flag_values& values,
                               .peers = flag_list(values, "peers"),
                               .data_dir = flag_text(values, "data-dir"),
                               .endpoints = flag_list(values, "endpoints"),
-                              .switches = read_switches(experiment, values)};
+                              .switches = read_switches(experiment, values),
+                              .allow_unauthenticated = values.given("allow-unauthenticated")};
   try {
     serve(experiment, options, std::cout);
     return 0;

@@ -17,7 +17,8 @@ struct environment {
   std::function<void(const std::string&)> print;
 };
 
-/// Handles `PROGRAM --member 1|2|3 [IP1 IP2 IP3]`: runs the actor `behavior` until Ctrl-C.
+/// Handles `PROGRAM --member 1|2|3 [IP1 IP2 IP3]`: runs the actor `behavior` until Ctrl-C. No
+/// port has TLS, so the addresses must be in a trusted network.
 template <class Behavior>
 int run_member(int argc, char** argv, Behavior behavior) try {
   const std::string number = argc == 3 || argc == 6 ? argv[2] : "";
@@ -44,8 +45,9 @@ int run_member(int argc, char** argv, Behavior behavior) try {
   {
     caf::actor_system_config actors;
     caf::actor_system system{actors}; // Its destructor waits until the mesh has handed over.
-    const auto mesh = troupe::join_mesh(system, member->connect(),
-                                        {.listen = ip + ":2390", .ttl = std::chrono::seconds{5}});
+    const auto mesh = troupe::join_mesh(
+      system, member->connect(),
+      {.listen = ip + ":2390", .ttl = std::chrono::seconds{5}, .allow_unauthenticated = true});
     const auto print = [](const auto& line) {
       std::osyncstream{std::cout} << line << '\n' << std::flush;
     };

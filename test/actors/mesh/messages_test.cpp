@@ -144,6 +144,24 @@ TEST_F(mesh_messages, tls_admits_only_certificates_of_the_ca) {
   EXPECT_EQ(server->counts.handled, 1);
 }
 
+TEST_F(mesh_messages, a_port_beyond_loopback_needs_mutual_tls_or_permission) {
+  const temporary_directory files{std::filesystem::temp_directory_path(), "troupe-mesh"};
+  peer::certificate_authority authority{files.path()};
+  const auto own = authority.issue();
+  const auto is_refused = fails_as(invalid_argument, not_executed, "allow_unauthenticated");
+  options.listen = "0.0.0.0:0";
+  options.advertise = "127.0.0.1:0";
+  EXPECT_THAT(error_of([&] { join("plain"); }), is_refused);
+  options.tls = {own.certificate, own.key, authority.file()};
+  options.tls->client_certificates = false;
+  EXPECT_THAT(error_of([&] { join("one-sided"); }), is_refused);
+  options.tls->client_certificates = true;
+  EXPECT_NO_THROW(join("mutual"));
+  options.tls.reset();
+  options.allow_unauthenticated = true;
+  EXPECT_NO_THROW(join("permitted"));
+}
+
 TEST_F(mesh_messages, the_port_serves_protocol_1_and_closes_on_other_input) {
   using namespace std::string_literals;
   auto& a = join("a");

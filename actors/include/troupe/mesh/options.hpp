@@ -20,8 +20,7 @@ struct mesh_options {
   /// "HOST:PORT" that other processes connect to; port 0 stands for the port of `listen`. Required
   /// if `listen` has a wildcard address. Empty: `listen`.
   std::string advertise = {};
-  /// Mutual TLS, as `node_config::peer_tls`. Without it, any program that reaches the port can send
-  /// to the actors.
+  /// Mutual TLS, as `node_config::peer_tls`. Required unless `listen` is a loopback address.
   std::optional<tls::tls_options> tls = {};
 
   /// Of the process's lease. After a crash, or if none of its actors can run, its names, singletons
@@ -50,6 +49,9 @@ struct mesh_options {
   /// process, which connects back. Turn the first check off where only other machines can reach
   /// that address.
   bool check_own_address = true;
+  /// Permits a `listen` beyond loopback without mutual TLS. Any program that reaches the port can
+  /// then send to the actors.
+  bool allow_unauthenticated = false;
 };
 
 struct shard_options {
