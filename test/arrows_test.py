@@ -51,7 +51,7 @@ USES_CAF_INTERNALS = {
     "actors/peer/peer_link", "actors/peer/peer_network", "actors/peer/peer_scribe", "actors/peer/peer_system",
     "actors/sim/cluster/cluster_checks", "actors/sim/core/stage", "actors/watch/session/watch_service",
     "actors/watch/watcher/job_train", "actors/include/troupe/mesh/interface", "actors/mesh/codec",
-    "actors/mesh/delivery", "actors/watch/remote/remote_port",
+    "actors/include/troupe/mesh/layout", "actors/mesh/delivery", "actors/watch/remote/remote_port",
 }
 
 

@@ -1,24 +1,20 @@
 #include "actors/mesh/codec.hpp"
 
 #include "actors/client/api/caf_error.hpp"
+#include "actors/mesh/exact_codec.hpp"
 
 #include <boost/algorithm/string/replace.hpp>
 #include <boost/core/demangle.hpp>
 #include <caf/actor_system.hpp>
-#include <caf/binary_deserializer.hpp>
-#include <caf/binary_serializer.hpp>
 #include <exception>
 #include <string_view>
 #include <troupe/client_actor.hpp>
-#include <vector>
 #include <xxhash.h>
 
 namespace troupe::meshes {
 
-std::uint64_t hash_of(const std::type_info& type) {
-  // The Itanium C++ ABI fixes the name, so GCC and Clang agree on it.
-  const std::string_view name = type.name();
-  return XXH64(name.data(), name.size(), 0);
+std::uint64_t hash_of(std::string_view text) {
+  return XXH64(text.data(), text.size(), 0);
 }
 
 caf::error refusal(kv::error_code code, const std::string& message) {
@@ -45,43 +41,53 @@ std::string describe(const signature& of) {
 }
 
 std::optional<std::string> encode(const caf::message& content) try {
-  std::vector<char> bytes;
-  // Without an execution unit, CAF refuses actor handles.
-  caf::binary_serializer sink{nullptr, bytes};
-  for (std::size_t i = 0; i < content.size(); ++i)
-    if (content.save(i, sink))
-      return std::nullopt;
-  return std::string{bytes.begin(), bytes.end()};
+  auto bytes = serialize_exactly(nullptr, [&](caf::serializer& sink) {
+    caf::error failure;
+    for (std::size_t i = 0; i < content.size() && !failure; ++i)
+      failure = content.save(i, sink);
+    return failure;
+  });
+  return bytes ? std::optional{std::move(*bytes)} : std::nullopt;
 } catch (const std::exception&) {
   return std::nullopt;
 }
 
 std::optional<caf::message> decode(const tuple_type& type, const std::string& bytes) try {
   auto content = type.make();
-  caf::binary_deserializer source{nullptr, bytes.data(), bytes.size()};
-  for (std::size_t i = 0; i < content.size(); ++i)
-    if (content.load(i, source))
-      return std::nullopt;
-  return source.remaining() == 0 && type.matches(content) ? std::optional{content} : std::nullopt;
+  const auto read = [&](caf::deserializer& source) {
+    caf::error failure;
+    for (std::size_t i = 0; i < content.size() && !failure; ++i)
+      failure = content.load(i, source);
+    return failure;
+  };
+  return !deserialize_exactly(nullptr, bytes, read) && type.matches(content)
+           ? std::optional{content}
+           : std::nullopt;
 } catch (const std::exception&) {
   return std::nullopt;
 }
 
 std::string encode_error(caf::actor_system& system, const caf::error& failure) {
   const auto& context = failure.context();
-  bool is_plain = encode(context).has_value();
+  const auto values = encode(context);
+  bool is_plain = values.has_value();
   for (std::size_t i = 0; i < context.size(); ++i)
     is_plain = is_plain && context.type(i).second == nullptr;
-  caf::error sent{failure.code(), failure.category(),
-                  is_plain ? context : caf::make_message(to_string(context))};
-  std::vector<char> bytes;
-  caf::binary_serializer{system, bytes}(sent);
-  return {bytes.begin(), bytes.end()};
+  const caf::error sent{failure.code(), failure.category(),
+                        is_plain ? context : caf::make_message(to_string(context))};
+  // Earlier releases ignore the suffix of an error, but refuse an empty error.
+  return *serialize_exactly(system.dummy_execution_unit(), [&](caf::serializer& sink) {
+    return is_plain && values->ends_with(exact_suffix) ? sink(caf::error{}, sent) : sink(sent);
+  });
 }
 
 caf::error decode_error(caf::actor_system& system, const std::string& bytes) {
   caf::error failure;
-  if (caf::binary_deserializer{system, bytes.data(), bytes.size()}(failure) || !failure)
+  const auto read = [&](caf::deserializer& source) {
+    return caf::error::eval([&] { return source(failure); },
+                            [&] { return failure ? caf::error{} : source(failure); });
+  };
+  if (deserialize_exactly(system.dummy_execution_unit(), bytes, read) || !failure)
     return unknown_outcome(kv::error_code::other, "cannot read the error that the actor returned");
   return failure;
 }

@@ -32,7 +32,8 @@ void incoming_calls::serve(link_id link, const frame& request, const interface_t
   const auto type = std::ranges::find(interface.signatures, request.signature(), &signature::hash);
   if (type == interface.signatures.end())
     return refuse(link, request, wrong_interface, "the actor's interface lacks this message");
-  auto content = decode(type->request, request.payload());
+  const bool may_match = request.layout() == 0 || request.layout() == type->layout;
+  auto content = may_match ? decode(type->request, request.payload()) : std::nullopt;
   if (!content)
     return refuse(link, request, wrong_interface, "the fields differ in " + describe(*type));
   if (is_reminder(*type))

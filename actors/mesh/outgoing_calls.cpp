@@ -44,6 +44,7 @@ void outgoing_calls::add(proxied_message message, caf::response_promise promise,
   added.request.set_service(to.name);
   added.request.set_entity(to.entity.value_or(""));
   added.request.set_signature(added.type->hash);
+  added.request.set_layout(added.type->layout);
   added.request.set_depth(depth);
   added.request.set_attempt(to.attempt);
   added.request.set_callback_address(to.callback_address);

@@ -39,12 +39,15 @@ class Mesh(unittest.TestCase):
                               capture_output=True, text=True, check=False)
         return [json.loads(line) for line in done.stdout.splitlines()]
 
+    def ask(self, process, line):
+        print(line, file=process.stdin, flush=True)
+        return process.stdout.readline()
+
     def owners_seen_by(self, process):
         """Calls counters of all shards. Each count must follow the previous one."""
         owners = set()
         for counter in range(20):
-            print(counter, file=process.stdin, flush=True)
-            count, owner = process.stdout.readline().split(maxsplit=1)
+            count, owner = self.ask(process, counter).split(maxsplit=1)
             self.counts[counter] += 1
             self.assertEqual(count, str(self.counts[counter]), owner)
             owners.add(owner.strip())
@@ -56,7 +59,7 @@ class Mesh(unittest.TestCase):
 
 class Releases(Mesh):
     def test_an_upgrade_and_a_rollback_lose_no_count(self):
-        for release in "9f5564c5", "1493b2a5":
+        for release in "9f5564c5", "1493b2a5", "e4f31676":
             with self.subTest(release):
                 self.upgrade_and_roll_back(release)
 
@@ -76,6 +79,9 @@ class Releases(Mesh):
             self.wait_for_owners(running, name, next_name)
             self.wait_for_owners(joined, name, next_name)
             self.assertEqual([row["state"] for row in self.rows()], ["ready", "ready"])
+            # The running process is older, so it has the singleton. An old release cannot read an infinity.
+            self.assertEqual(self.ask(joined, "1/4"), "0.25\n")
+            self.assertRegex(self.ask(joined, "1/inf" if name == "old" else "1/0"), "^failed")
             self.stop(running)
             name, running = next_name, joined
             self.assertEqual(self.owners_seen_by(running), {name})

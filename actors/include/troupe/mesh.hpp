@@ -100,7 +100,8 @@ private:
 /// The handles that it returns are proxies. A message through one is delivered at most once. Every
 /// request gets a response or an error, for which `kv::to_error` says whether it may have run.
 ///
-/// A name or id has 1 to 1,024 arbitrary bytes. Calls throw `kv::error` for a bad name or option.
+/// A name or id has 1 to 1,024 arbitrary bytes. Calls throw `kv::error` for a bad name or option,
+/// and `std::invalid_argument` for an interface with a field that CAF cannot serialize unchanged.
 class mesh {
 public:
   mesh() = default;

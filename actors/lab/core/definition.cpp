@@ -141,7 +141,7 @@ const fault_kind* definition::find_fault_kind(std::string_view kind) const {
 
 void definition::register_messages(caf::actor_system_config& config) const {
   for (const auto& node : nodes)
-    for (const auto& [type, make] : node.type->messages)
+    for (const auto& [type, make, layout] : node.type->messages)
       if (config.type_names_by_rtti.try_emplace(*type, type->name()).second) {
         config.value_factories_by_name.emplace(type->name(), make);
         config.value_factories_by_rtti.emplace(*type, make);

@@ -1,11 +1,10 @@
 #include "actors/lab/core/link_table.hpp"
 
+#include "actors/mesh/exact_codec.hpp"
 #include "actors/scheduler/callback_actor.hpp"
 
 #include <algorithm>
 #include <caf/actor_system.hpp>
-#include <caf/binary_deserializer.hpp>
-#include <caf/binary_serializer.hpp>
 #include <caf/detail/pretty_type_name.hpp>
 #include <caf/uniform_type_info_map.hpp>
 #include <stdexcept>
@@ -117,10 +116,12 @@ void link_table::send(node_id remote, caf::mailbox_element& element) {
     if (types.portable_name(content.type(i)) == types.default_type_name())
       return host_.fail("cannot send " + short_name(*content.type(i).second)
                         + ": it has no inspect, or is in no node's interface");
-  caf::binary_serializer sink{system_, outgoing.payload};
-  if (const auto error = sink(content))
+  const auto bytes = meshes::serialize_exactly(
+    system_.dummy_execution_unit(), [&](caf::serializer& sink) { return sink(content); });
+  if (!bytes)
     return host_.fail("cannot serialize " + label_of(system_, outgoing.kind, content) + ": "
-                      + system_.render(error));
+                      + system_.render(bytes.error()));
+  outgoing.payload.assign_range(*bytes);
   host_.send(std::move(outgoing), content);
 }
 
@@ -139,8 +140,9 @@ void link_table::receive(const packet& incoming) {
   if (!target.actor)
     return;
   caf::message content;
-  caf::binary_deserializer source{system_, incoming.payload};
-  if (const auto error = source(content))
+  if (const auto error = meshes::deserialize_exactly(
+        system_.dummy_execution_unit(), std::string_view{incoming.payload},
+        [&](caf::deserializer& source) { return source(content); }))
     return host_.fail("cannot read a message from node " + std::to_string(incoming.from) + ": "
                       + system_.render(error));
   target.actor->enqueue(link_to(incoming.from), target.id, std::move(content), nullptr);

@@ -1,11 +1,12 @@
 #include "actors/lab/core/node_runtime.hpp"
 #include "actors/lab/disk/unsynced_writes.hpp"
+#include "actors/mesh/exact_codec.hpp"
+#include "storage/fs/crc32c.hpp"
 #include "storage/fs/whole_file.hpp"
 #include "storage/storage_error.hpp"
 
 #include <algorithm>
-#include <caf/binary_deserializer.hpp>
-#include <caf/binary_serializer.hpp>
+#include <fmt/format.h>
 #include <map>
 #include <memory>
 #include <stdexcept>
@@ -33,6 +34,13 @@ std::string stored_name(const std::string& name, std::string_view suffix) {
                                 + "\": use 1 to 100 letters, digits, '_', '-' and '.', and do not "
                                   "start with '.'"};
   return name + std::string{suffix};
+}
+
+/// Values of format 1 have no header.
+constexpr std::string_view value_magic = "\377lab-2 ";
+
+std::string header_of(std::string_view layout) {
+  return fmt::format("{}{:08x}", value_magic, storage::crc32c(std::as_bytes(std::span{layout})));
 }
 
 struct cached_value {
@@ -185,27 +193,28 @@ lab::disk node_base::disk() const {
   return lab::disk{*runtime_};
 }
 
-void disk::save_with(const std::string& name,
+void disk::save_with(const std::string& name, std::string_view layout,
                      const std::function<caf::error(caf::serializer&)>& serialize) const {
-  std::vector<char> bytes;
-  caf::binary_serializer sink{node_->system(), bytes};
-  if (const auto error = serialize(sink))
+  const auto bytes = meshes::serialize_exactly(node_->system().dummy_execution_unit(), serialize);
+  if (!bytes)
     throw std::invalid_argument{"cannot serialize the value \"" + name
-                                + "\": " + node_->system().render(error)};
-  disk_cache::of(*node_)->save(name, {bytes.begin(), bytes.end()});
+                                + "\": " + node_->system().render(bytes.error())};
+  disk_cache::of(*node_)->save(name, header_of(layout) + *bytes);
   node_->host().disk_written();
 }
 
-bool disk::load_with(const std::string& name,
+bool disk::load_with(const std::string& name, std::string_view layout,
                      const std::function<caf::error(caf::deserializer&)>& deserialize) const {
   const auto cache = disk_cache::of(*node_);
   const auto& bytes = cache->load(name);
   if (!bytes)
     return false;
-  caf::binary_deserializer source{node_->system(), bytes->data(), bytes->size()};
-  if (deserialize(source) || source.remaining() != 0)
+  const auto header = bytes->starts_with(value_magic) ? header_of(layout) : "";
+  if (!bytes->starts_with(header)
+      || meshes::deserialize_exactly(node_->system().dummy_execution_unit(),
+                                     std::string_view{*bytes}.substr(header.size()), deserialize))
     throw std::invalid_argument{"cannot load the value \"" + name
-                                + "\": it was saved as another type"};
+                                + "\": it was saved as another type, or with other fields"};
   return true;
 }
 

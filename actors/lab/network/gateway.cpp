@@ -1,6 +1,7 @@
 #include "actors/lab/network/gateway.hpp"
 
 #include "actors/lab/core/definition.hpp"
+#include "storage/fs/crc32c.hpp"
 
 #include <caf/actor_system.hpp>
 #include <caf/event_based_actor.hpp>
@@ -24,6 +25,14 @@ std::string identity_of(const definition& experiment, node_id node) {
     names.push_back(each.name);
   return fmt::format("{} of {} ({})", experiment.at(node).name, experiment.name,
                      fmt::join(names, ", "));
+}
+
+std::string network_identity_of(const definition& experiment, node_id node) {
+  std::uint32_t hash = 0;
+  for (const auto& each : experiment.nodes)
+    for (const auto& message : each.type->messages)
+      hash = storage::crc32c(std::as_bytes(std::span{message.layout}), hash);
+  return fmt::format("{} with messages {:08x}", identity_of(experiment, node), hash);
 }
 
 caf::message to_message(packet outgoing) {

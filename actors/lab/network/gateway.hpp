@@ -18,6 +18,9 @@ using identify_atom = caf::atom_constant<caf::atom("identify")>;
 /// Names a node and its experiment, such as "node2 of paxos (node1, node2, node3)".
 std::string identity_of(const definition& experiment, node_id node);
 
+/// The same with a hash of the fields of all messages, on which connected processes must agree.
+std::string network_identity_of(const definition& experiment, node_id node);
+
 /// Returns the message that carries a packet to a gateway.
 caf::message to_message(packet outgoing);
 

@@ -98,8 +98,9 @@ caf::actor peer_connection::connect() {
   if (identity.empty())
     report("peer", "does not answer as a lab node, retrying");
   else
-    report("error", fmt::format("is {}, but should be {}; check --peers and --serve", identity,
-                                peer_.identity));
+    report("error",
+           fmt::format("is {}, but should be {}; check --peers and --serve, and run the same build",
+                       identity, peer_.identity));
   return nullptr;
 }
 

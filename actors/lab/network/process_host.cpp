@@ -39,14 +39,15 @@ process_host::process_host(const definition& experiment, process_settings settin
                                     .seed = random_number(0, UINT64_MAX),
                                     .first_request = random_number(1, request_limit / 2),
                                     .switches = settings_.switches});
-  gateway_ = spawn_gateway(*system_, identity_of(experiment_, settings_.id),
+  gateway_ = spawn_gateway(*system_, network_identity_of(experiment_, settings_.id),
                            [this](const packet& incoming) { receive(incoming); });
   auto& middleman = system_->middleman();
   const auto broker = middleman.named_broker<caf::io::basp_broker>(caf::atom("BASP"));
   for (node_id id = 1; id <= experiment_.nodes.size(); ++id)
     if (id != settings_.id)
       peers_.try_emplace(id, *system_, broker,
-                         peer_description{experiment_.at(id).name, identity_of(experiment_, id),
+                         peer_description{experiment_.at(id).name,
+                                          network_identity_of(experiment_, id),
                                           settings_.addresses.at(id - 1)},
                          log_);
   on_worker([this] { runtime_->start(); });

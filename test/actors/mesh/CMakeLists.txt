@@ -1,1 +1,1 @@
-troupe_test(mesh_test ACTORS SOURCES *_test.cpp LINKS troupe_node peer_stand_in ISOLATED WAITS)
+troupe_test(mesh_test ACTORS SOURCES *.cpp ALONE other_version.cpp LINKS troupe_node peer_stand_in ISOLATED WAITS)

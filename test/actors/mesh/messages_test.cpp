@@ -2,6 +2,8 @@
 #include "actors/runtime/monotonic_clock.hpp"
 #include "storage/fs/temporary_directory.hpp"
 #include "test/actors/mesh/mesh_fixture.hpp"
+#include "test/actors/mesh/other_version.hpp"
+#include "test/actors/mesh/sample_values.hpp"
 #include "test/actors/peer/certificates.hpp"
 
 namespace troupe::test {
@@ -20,6 +22,55 @@ TEST_F(mesh_messages, arrive_whole_and_in_order) {
     a.self->send(remote, text(i));
   for (int i = 0; i < 300; ++i)
     a.self->receive([&](const std::string& echo) { EXPECT_TRUE(echo == text(i)) << i; });
+}
+
+TEST_F(mesh_messages, carry_every_value_unchanged) {
+  using echo =
+    caf::typed_actor<caf::replies_to<sample>::with<sample>, caf::replies_to<double>::with<double>>;
+  join("b").mesh.host_singleton("echo", [](echo::pointer, const ownership&) -> echo::behavior_type {
+    return {[](const sample& x) { return x; }, [](double x) { return 1 / x; }};
+  });
+  auto& a = join("a");
+  const auto remote = a.mesh.singleton<echo>("echo");
+  EXPECT_EQ(a.await<double>(a.self->request(remote, caf::infinite, -0.0)), -HUGE_VAL);
+  for (std::uint64_t seed = 0; seed < 100; ++seed) {
+    const auto sent = sample_of(seed);
+    ASSERT_TRUE(a.await<sample>(a.self->request(remote, caf::infinite, sent)) == sent) << seed;
+  }
+}
+
+struct transfer {
+  int from = 0;
+  int to = 0;
+
+  template <class Inspector>
+  friend typename Inspector::result_type inspect(Inspector& f, transfer& x) {
+    return f(x.from, x.to);
+  }
+};
+
+struct balance {
+  int amount = 0;
+
+  template <class Inspector>
+  friend typename Inspector::result_type inspect(Inspector& f, balance& x) {
+    return f(x.amount);
+  }
+};
+
+TEST_F(mesh_messages, with_changed_fields_are_refused_although_their_bytes_fit) {
+  using bank = caf::typed_actor<caf::replies_to<transfer>::with<int>,
+                                caf::replies_to<caf::get_atom>::with<balance>,
+                                caf::replies_to<int>::with<int>>;
+  host_other_version_of_bank(join("b").mesh);
+  auto& a = join("a");
+  const auto ask = [&](auto message) {
+    return a.self->request(a.mesh.singleton<bank>("bank"), caf::infinite, message);
+  };
+  const auto is_refused = fails_as(wrong_interface, not_executed, "the fields differ");
+  EXPECT_THAT(error_of([&] { a.await<int>(ask(transfer{1, 2})); }), is_refused);
+  EXPECT_THAT(error_of([&] { a.await<balance>(ask(caf::get_atom_v)); }), is_refused);
+  EXPECT_EQ(a.await<int>(ask(7)), 7);
 }
 
 TEST_F(mesh_messages, each_failure_says_whether_the_request_may_have_run) {

@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <troupe/mesh/layout.hpp>
 
 namespace troupe::lab {
 
@@ -34,15 +35,17 @@ public:
   template <class T>
   void save(const std::string& name, const T& value) const {
     // A serializer takes mutable references, but only reads them.
-    save_with(name, [&](caf::serializer& sink) { return sink(const_cast<T&>(value)); });
+    save_with(name, meshes::layout_of<T>(),
+              [&](caf::serializer& sink) { return sink(const_cast<T&>(value)); });
   }
 
   /// Returns the saved value, if there is one.
-  /// @throws std::invalid_argument if its bytes are not a `T`.
+  /// @throws std::invalid_argument if it was saved as another type, or with other fields.
   template <class T>
   std::optional<T> load(const std::string& name) const {
     T value{};
-    if (!load_with(name, [&](caf::deserializer& source) { return source(value); }))
+    if (!load_with(name, meshes::layout_of<T>(),
+                   [&](caf::deserializer& source) { return source(value); }))
       return std::nullopt;
     return value;
   }
@@ -65,9 +68,9 @@ public:
   void sync() const;
 
 private:
-  void save_with(const std::string& name,
+  void save_with(const std::string& name, std::string_view layout,
                  const std::function<caf::error(caf::serializer&)>& serialize) const;
-  bool load_with(const std::string& name,
+  bool load_with(const std::string& name, std::string_view layout,
                  const std::function<caf::error(caf::deserializer&)>& deserialize) const;
 
   detail::node_runtime* node_;

@@ -6,7 +6,9 @@
 #include <caf/type_nr.hpp>
 #include <functional>
 #include <string>
+#include <string_view>
 #include <troupe/lab/node.hpp>
+#include <troupe/mesh/layout.hpp>
 #include <type_traits>
 #include <typeinfo>
 #include <vector>
@@ -17,6 +19,7 @@ namespace troupe::lab::detail {
 struct message_type {
   const std::type_info* type;
   caf::type_erased_value_ptr (*make)();
+  std::string_view layout;
 };
 
 struct node_type {
@@ -36,7 +39,7 @@ template <class T>
 void add_message_type(std::vector<message_type>& types) {
   if constexpr (!std::is_void_v<T> && caf::type_nr<T>::value == 0
                 && !caf::allowed_unsafe_message_type<T>::value)
-    types.push_back({&typeid(T), &caf::make_type_erased_value<T>});
+    types.push_back({&typeid(T), &caf::make_type_erased_value<T>, meshes::layout_of<T>()});
 }
 
 template <class... Inputs, class... Outputs>

@@ -6,6 +6,8 @@
 #include <caf/typed_actor.hpp>
 #include <cstdint>
 #include <string>
+#include <string_view>
+#include <troupe/mesh/layout.hpp>
 #include <type_traits>
 #include <typeinfo>
 #include <utility>
@@ -38,8 +40,9 @@ struct tuple_type {
 
 struct signature {
   const std::type_info* type;
-  /// The same in every process.
+  /// Of the type's name, which the Itanium C++ ABI fixes, and of the fields of both messages.
   std::uint64_t hash;
+  std::uint64_t layout;
   tuple_type request;
   tuple_type response;
 };
@@ -51,7 +54,7 @@ struct interface_type {
   caf::message (*make_listing)(const std::string&, const std::vector<caf::strong_actor_ptr>&);
 };
 
-std::uint64_t hash_of(const std::type_info& type);
+std::uint64_t hash_of(std::string_view text);
 
 template <class... Ts>
 tuple_type tuple_of() {
@@ -72,8 +75,9 @@ void add_signature(
   caf::typed_mpi<caf::detail::type_list<Inputs...>, caf::output_tuple<Outputs...>> added) {
   if constexpr (!std::disjunction_v<caf::allowed_unsafe_message_type<Inputs>...,
                                     caf::allowed_unsafe_message_type<Outputs>...>)
-    all.push_back(
-      {&typeid(added), hash_of(typeid(added)), tuple_of<Inputs...>(), tuple_of<Outputs...>()});
+    all.push_back({&typeid(added), hash_of(typeid(added).name()),
+                   hash_of(layout_of<Inputs..., Outputs...>()), tuple_of<Inputs...>(),
+                   tuple_of<Outputs...>()});
 }
 
 template <class... Signatures>

@@ -1,4 +1,5 @@
 #include "test/actors/lab/core/probe.hpp"
+#include "test/actors/mesh/sample_values.hpp"
 
 #include <caf/all.hpp>
 #include <gmock/gmock.h>
@@ -33,6 +34,20 @@ TEST(lab_links, deliver_only_the_inspected_fields_and_name_the_sender) {
   EXPECT_THAT(run.times_of("state: value=7"), SizeIs(2));
   EXPECT_THAT(run.times_of("ping from 3"), SizeIs(2));
   EXPECT_EQ(run.result.messages, 2U);
+}
+
+TEST(lab_links, carry_every_value_unchanged) {
+  using troupe::test::sample;
+  using echo = caf::typed_actor<caf::replies_to<sample>::with<sample>>;
+  experiment e{"echo"};
+  e.add_nodes("n", 2, [](echo::stateful_pointer<int> self, node<echo> me) -> echo::behavior_type {
+    for (std::uint64_t seed = 0; seed < 100 && me.id() == 1; ++seed)
+      self->request(me.link(2), 1s, troupe::test::sample_of(seed)).then([=](const sample& x) {
+        me.note(x == troupe::test::sample_of(seed) ? "intact" : "changed");
+      });
+    return {[](const sample& x) { return x; }};
+  });
+  EXPECT_THAT(run_once(e).times_of("intact"), SizeIs(100));
 }
 
 TEST(lab_links, carry_a_request_and_its_response) {

@@ -1,6 +1,8 @@
 #include "actors/lab/core/node_runtime.hpp"
 #include "actors/lab/core/simulation.hpp"
 #include "actors/sim/core/simulated_disk.hpp"
+#include "storage/fs/whole_file.hpp"
+#include "test/actors/mesh/sample_values.hpp"
 
 #include <caf/actor_system_config.hpp>
 #include <gmock/gmock.h>
@@ -116,6 +118,29 @@ TEST_F(lab_disk, reads_see_unsynced_writes_and_a_crash_loses_them) {
   EXPECT_EQ(files.load<int>("count"), 1);
   EXPECT_FALSE(files.load<ledger>("other"));
   EXPECT_EQ(files.read("log"), "abc");
+}
+
+TEST_F(lab_disk, keeps_every_value_unchanged) {
+  for (std::uint64_t seed = 0; seed < 100; ++seed) {
+    const auto saved = troupe::test::sample_of(seed);
+    files.save("sample", saved);
+    files.sync();
+    crash();
+    ASSERT_TRUE(files.load<troupe::test::sample>("sample") == saved) << "seed " << seed;
+  }
+}
+
+TEST_F(lab_disk, opens_values_of_formats_1_and_2) {
+  using namespace std::string_literals;
+  for (const auto& [name, bytes] :
+       std::map<std::string, std::string>{{"ledger", "\0\0\0\7\2hi"s},
+                                          {"reals", "\xbf\xf8\0\0\0\0\0\0\0\x40\0\0\0040.25"s},
+                                          {"second", "\377lab-2 108f84b4\x7f\x80\0\0\377IEEE754"s}})
+    storage::write_checked_file(host.device, host.directory(), name + ".value", bytes);
+  EXPECT_EQ(files.load<ledger>("ledger")->describe_fields(), R"(entries=7, text="hi")");
+  EXPECT_EQ((files.load<std::tuple<double, float, long double>>("reals")),
+            std::tuple(-1.5, 0x1.8p-127F, 0.25L));
+  EXPECT_EQ(files.load<float>("second"), HUGE_VALF);
 }
 
 TEST_F(lab_disk, synced_files_match_a_string_through_random_writes_and_crashes) {
@@ -236,7 +261,7 @@ TEST_F(lab_disk, repeated_saves_use_constant_space) {
     files.sync();
   }
   ASSERT_THAT(host.device.paths(), ElementsAre("/data/count.value"));
-  EXPECT_EQ(host.device.contents("/data/count.value").size(), 8U);
+  EXPECT_EQ(host.device.contents("/data/count.value").size(), 23U);
 }
 
 TEST_F(lab_disk, rejects_bad_names_offsets_and_types) {
@@ -251,6 +276,7 @@ TEST_F(lab_disk, rejects_bad_names_offsets_and_types) {
   files.save("count", 1);
   EXPECT_THROW(files.load<std::int64_t>("count"), std::invalid_argument);
   EXPECT_THROW(files.load<char>("count"), std::invalid_argument);
+  EXPECT_THROW(files.load<float>("count"), std::invalid_argument);
   EXPECT_TRUE(host.failures.empty());
 }
 

@@ -1,8 +1,10 @@
-// With the arguments `probe FLAGS...`, this program is the experiment that serve_test.py serves.
+// With the arguments `probe FLAGS...` or `echo FLAGS...`, this program is an experiment for
+// serve_test.py.
 
 #include "actors/lab/core/definition.hpp"
 #include "actors/lab/network/addresses.hpp"
 #include "actors/lab/network/serve.hpp"
+#include "test/actors/mesh/sample_values.hpp"
 
 #include <caf/event_based_actor.hpp>
 #include <gmock/gmock.h>
@@ -71,6 +73,28 @@ experiment probe_experiment() {
   return result;
 }
 
+using troupe::test::sample;
+using sample_echo = caf::typed_actor<caf::replies_to<sample>::with<sample>>;
+
+/// Node 1 sends samples to node 2, and counts those that return unchanged.
+sample_echo::behavior_type echo_samples(sample_echo::stateful_pointer<int> self,
+                                        node<sample_echo> me) {
+  for (std::uint64_t seed = 0; seed < 100 && me.id() == 1; ++seed)
+    self->request(me.link(2), 10min, troupe::test::sample_of(seed)).then([=](const sample& x) {
+      if (x == troupe::test::sample_of(seed))
+        me.note("intact " + std::to_string(++self->state));
+    });
+  return {[](const sample& x) { return x; }};
+}
+
+/// Has the names of `probe_experiment`, and other messages.
+experiment echo_experiment() {
+  experiment result{"probe"};
+  result.add_nodes("server", 1, echo_samples);
+  result.add_nodes("client", 1, echo_samples);
+  return result;
+}
+
 auto rejects_with(const std::string& text) {
   return ThrowsMessage<std::invalid_argument>(HasSubstr(text));
 }
@@ -130,6 +154,8 @@ TEST(lab_serve, rejects_options_that_do_not_fit_the_experiment) {
 int main(int argc, char** argv) {
   if (argc > 1 && argv[1] == std::string_view{"probe"})
     return troupe::lab::probe_experiment().main(argc - 1, argv + 1);
+  if (argc > 1 && argv[1] == std::string_view{"echo"})
+    return troupe::lab::echo_experiment().main(argc - 1, argv + 1);
   testing::InitGoogleMock(&argc, argv);
   return RUN_ALL_TESTS();
 }

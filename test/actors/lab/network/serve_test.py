@@ -88,9 +88,23 @@ class Serve(unittest.TestCase):
 
     def test_peer_of_another_experiment_is_reported(self):
         server, n2 = self.probe("server"), self.paxos("n2")
-        n2.expect(r"error +n1 at \S+ is server of probe \(server, client\), but should be n1 of paxos")
+        n2.expect(r"error +n1 at \S+ is server of probe \(server, client\).*, but should be n1 of paxos")
         server.expect(r"error +client at \S+ is n2 of paxos")
         self.assertEqual([server.end(signal.SIGTERM), n2.end(signal.SIGTERM)], [0, 0])
+
+    def test_every_value_arrives_unchanged(self):
+        server, _ = (self.serve([PROBE, "echo"], node, self.ports[:2]) for node in ("server", "client"))
+        server.expect("intact 100\n")
+
+    def test_peer_with_other_messages_is_refused(self):
+        self.serve([PROBE, "echo"], "server", self.ports[:2])
+        self.probe("client").expect(r"error +server at \S+ is server of probe .* run the same build")
+
+    def test_address_beyond_loopback_needs_permission(self):
+        command = [PAXOS, "--serve", "n1", "--peers",
+                   f"0.0.0.0:{self.ports[0]},127.0.0.1:{self.ports[1]},127.0.0.1:{self.ports[2]}"]
+        self.assert_fails(self.enterContext(LabProcess(command, self.directory)), "--allow-unauthenticated")
+        self.enterContext(LabProcess([*command, "--allow-unauthenticated"], self.directory)).expect("listening")
 
     def test_peers_in_the_wrong_order_are_reported(self):
         self.paxos("n2")
