@@ -107,18 +107,21 @@ void importer::refuse_base64(const record_reader& reader) {
 }
 
 /// Returns why a leased key cannot be imported; empty if it can.
-std::string_view reason_to_skip(const exported_key& record) {
+std::string_view reason_to_skip(const exported_key& record, bool with_leases) {
+  // It would block the waiters for a holder that has released it, or that uses another cluster.
+  if (record.key.ends_with(clients::queue_key("", record.lease)))
+    return "of locks or elections";
+  if (!with_leases)
+    return "";
   if (!record.ttl_seconds)
     return R"(with a "lease" but no "ttl")";
-  if (*record.ttl_seconds == 0)
-    return "with an expired lease";
-  // It would block the waiters for a holder that has released it, or that uses another cluster.
-  return record.key.ends_with(clients::queue_key("", record.lease)) ? "of locks or elections" : "";
+  return *record.ttl_seconds == 0 ? "with an expired lease" : "";
 }
 
 void importer::import_record(exported_key record, std::int64_t line) {
   const auto lease = with_leases_ ? record.lease : 0;
-  if (const auto reason = reason_to_skip(record); lease != 0 && !reason.empty()) {
+  if (const auto reason = reason_to_skip(record, with_leases_);
+      record.lease != 0 && !reason.empty()) {
     ++skipped_[reason];
     return;
   }

@@ -108,11 +108,11 @@ class Import(CommandCase):
         exported, without_ttl = self.ctl("export")[0], "\n".join(map(json.dumps, self.etcdctl_records()))
         self.ctl("lease", "revoke", lease)
         self.assertEqual(self.import_file(without_ttl, "--base64")[0],
-                         'imported 0 keys, skipped 2 with a "lease" but no "ttl"\n')
+                         'imported 0 keys, skipped 1 of locks or elections, skipped 1 with a "lease" but no "ttl"\n')
         self.assertEqual(self.import_file(exported)[0], "imported 1 key, skipped 1 of locks or elections\n")
         self.assertRegex(self.ctl("lease", "timetolive", lease, "--keys")[0], r"TTL\(300s\).*\[service\]")
         self.import_file(exported, "--with-leases=false")
-        self.assertEqual([record.get("lease") for record in self.etcdctl_records()], [None, None])
+        self.assertEqual([record.get("lease") for record in self.etcdctl_records()], [None])
 
     def test_a_lease_that_ends_during_an_import_is_granted_again(self):
         line = '{"key":"%s","lease":"7b","ttl":300}\n'
