@@ -114,28 +114,27 @@ public:
     create.set_prev_kv(request.with_previous);
     create.set_progress_notify(true);
     create.set_fragment(true);
-    watch_ = start_watch(
-      on.to, std::move(create),
-      {.on_response = [this](pb::WatchResponse&& response) { add(response); },
-       .on_end =
-         [this](const call_status& status, const pb::WatchResponse& canceled) {
-           const auto reason = status.ok() ? error_of(canceled) : read_error_of(status);
-           const bool is_relay_reset =
-             status.code == grpc_code::failed_precondition && status.message.starts_with("relay: ");
-           stop_watch();
-           on_watch_ended(reason, is_relay_reset || reason.code() == kv::error_code::compacted);
-         },
-       .on_created =
-         [this](const pb::ResponseHeader&) {
-           mark_started();
-           if (std::exchange(was_interrupted_, false))
-             on_resumed(watch_->next_revision() - 1);
-         },
-       .on_interrupted =
-         [this](const call_status& status) {
-           start_error = read_error_of(status);
-           was_interrupted_ = true;
-         }});
+    watch_ =
+      start_watch(on.to, std::move(create),
+                  {.on_response = [this](pb::WatchResponse&& response) { add(response); },
+                   .on_end =
+                     [this](const call_status& status, const pb::WatchResponse& canceled) {
+                       const auto reason = status.ok() ? error_of(canceled) : read_error_of(status);
+                       stop_watch();
+                       on_watch_ended(reason, is_relay_reset(status)
+                                                || reason.code() == kv::error_code::compacted);
+                     },
+                   .on_created =
+                     [this](const pb::ResponseHeader&) {
+                       mark_started();
+                       if (std::exchange(was_interrupted_, false))
+                         on_resumed(watch_->next_revision() - 1);
+                     },
+                   .on_interrupted =
+                     [this](const call_status& status) {
+                       start_error = read_error_of(status);
+                       was_interrupted_ = true;
+                     }});
     schedule_progress_request();
   }
 

@@ -110,9 +110,9 @@ protected:
         if (event.kv().mod_revision() > revision && !round.expired())
           on_event(event, response.header());
     };
-    // After a compaction the read finds a newer revision. After a denial it fails too.
+    // After a compaction or a restore the read finds a newer revision. After a denial it fails too.
     auto on_end = [this](const call_status& status, const pb::WatchResponse&) {
-      if (!status.ok()) {
+      if (!status.ok() && !is_relay_reset(status)) {
         finish(status);
         return;
       }

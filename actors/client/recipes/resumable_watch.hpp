@@ -67,4 +67,9 @@ start_watch(connection& to, pb::WatchCreateRequest request, watch_handlers handl
 start_watches(connection& to, std::vector<pb::WatchCreateRequest> requests,
               watch_handlers handlers);
 
+/// Whether a relay has ended a stream because its cluster was restored or replaced.
+inline bool is_relay_reset(const call_status& status) {
+  return status.code == grpc_code::failed_precondition && status.message.starts_with("relay: ");
+}
+
 } // namespace troupe::clients
