@@ -78,11 +78,11 @@ private:
   const quota::quota_store& quotas_;
 };
 
-void apply_recovery(mvcc::store& store, const record::Recovery& recovery,
+void apply_recovery(mvcc::store& store, v2::tree& v2_keys, const record::Recovery& recovery,
                     std::vector<lease_change>& changes) {
   const auto revision = store.revision();
   const auto earlier_changes = changes.size();
-  recover(store, recovery, changes);
+  recover(store, v2_keys, recovery, changes);
   log::info("continuing from an earlier state",
             {{"revision", revision},
              {"new-revision", store.revision()},
@@ -380,7 +380,7 @@ rpc_answer store_core::apply_command(const command& what, entry_id at, store_res
     // Member attributes are not validated before they are proposed; invalid UTF-8 is ignored.
     if (record::PublishMember attributes; service::parse_accepted(attributes, what.body.view())) {
       if (attributes.has_recovery() && (attributes.member_id() == 0 || known_runs(store_).empty()))
-        apply_recovery(store_, attributes.recovery(), out.leases.changes);
+        apply_recovery(store_, *v2_, attributes.recovery(), out.leases.changes);
       apply_publication(store_, attributes);
       members_changed_ = true;
     }

@@ -37,13 +37,6 @@ std::string skipped_revisions::encode() const {
   return record;
 }
 
-std::int64_t skipped_revisions::next_readable(std::int64_t at) const {
-  for (const auto [after, resumed] : ranges_)
-    if (after < at && at < resumed)
-      return resumed;
-  return at;
-}
-
 std::int64_t skipped_revisions::next_with_events(std::int64_t at) const {
   for (const auto [after, resumed] : ranges_)
     if (after < at && at <= resumed)

@@ -37,7 +37,12 @@ public:
   }
 
   /// Returns the first revision from `at` on that is not skipped.
-  std::int64_t next_readable(std::int64_t at) const;
+  std::int64_t next_readable(std::int64_t at) const {
+    for (const auto [after, resumed] : ranges_)
+      if (after < at && at < resumed)
+        return resumed;
+    return at;
+  }
 
   /// Returns the first revision from `at` on that has events, or will have.
   std::int64_t next_with_events(std::int64_t at) const;

@@ -53,6 +53,15 @@ std::vector<lease_id> leases_to_end(const mvcc::store& store, const record::Reco
   return result;
 }
 
+void recover_v2(v2::tree& keys, const record::Recovery& recovery) {
+  const auto index = static_cast<std::int64_t>(keys.history().index());
+  keys.history().skip_to(static_cast<std::uint64_t>(resumed_revision(index, recovery.now_ms())));
+  const auto until_ms =
+    std::max(recovery.now_ms(), recovery.moment_ms() + (max_short_ttl_seconds * std::milli::den));
+  for (bool is_due = true; is_due; is_due = keys.has_expiry_backlog())
+    keys.expire(until_ms * std::micro::den);
+}
+
 } // namespace
 
 bool is_lease_over(const record::LeaseRecord& lease, std::int64_t elapsed_ms) {
@@ -62,7 +71,7 @@ bool is_lease_over(const record::LeaseRecord& lease, std::int64_t elapsed_ms) {
          || left_seconds <= elapsed_ms / std::milli::den;
 }
 
-void recover(mvcc::store& store, const record::Recovery& recovery,
+void recover(mvcc::store& store, v2::tree& v2_keys, const record::Recovery& recovery,
              std::vector<lease_change>& changes) {
   const auto highest_known = std::max(store.revision(), recovery.highest_revision());
   if (!recovery.is_bumped() || store.revision() <= recovery.highest_revision())
@@ -72,6 +81,8 @@ void recover(mvcc::store& store, const record::Recovery& recovery,
   auto walk = store.walk_leases();
   for (const auto lease : ended)
     end_lease(store, lease, walk.keys_of(lease, SIZE_MAX - 1), changes);
+  if (v2_keys.history().index() > 0)
+    recover_v2(v2_keys, recovery);
 }
 
 } // namespace troupe::apply

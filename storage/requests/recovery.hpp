@@ -3,6 +3,7 @@
 #include "messages/lease.hpp"
 #include "messages/proto/record.pb.h"
 #include "storage/mvcc/store.hpp"
+#include "storage/v2/tree.hpp"
 
 #include <cstdint>
 #include <vector>
@@ -20,9 +21,10 @@ bool is_lease_over(const record::LeaseRecord& lease, std::int64_t elapsed_ms);
 
 /// Skips every revision that the discarded history may have used. Then it ends the leases that are
 /// over, have lost a key to another lease, or hold a lock or a leadership in etcd's recipes.
+/// If there are v2 keys, it does the same with their index and their TTLs.
 /// Works in the open batch, and appends the ended leases to `changes`.
 /// @pre no transaction is open.
-void recover(mvcc::store& store, const record::Recovery& recovery,
+void recover(mvcc::store& store, v2::tree& v2_keys, const record::Recovery& recovery,
              std::vector<lease_change>& changes);
 
 } // namespace troupe::apply

@@ -25,4 +25,13 @@ std::size_t history_writer::append(const Event& event) {
   return record_.size();
 }
 
+void history_writer::skip_to(std::uint64_t index) {
+  for (auto each = indexes_.oldest; each <= indexes_.newest; ++each)
+    store_.erase(storage::family::v2, history_key(each));
+  sizes_.clear();
+  bytes_ = 0;
+  indexes_ = {.oldest = index + 1, .newest = index};
+  store_.put(storage::family::v2, index_key, encode_indexes(indexes_));
+}
+
 } // namespace troupe::v2

@@ -26,6 +26,9 @@ public:
   /// Stores the event with index `index() + 1`. @returns its size in bytes.
   std::size_t append(const Event& event);
 
+  /// Drops all events, and continues after `index`. @pre index >= this->index().
+  void skip_to(std::uint64_t index);
+
 private:
   mvcc::store& store_;
   std::size_t max_bytes_;

@@ -41,6 +41,10 @@ public:
   /// Removes nodes that expire at `now` or earlier, oldest first, up to the limits of one entry.
   void expire(std::int64_t now);
 
+  history_writer& history() {
+    return history_;
+  }
+
   /// Ends a batch. Returns its changes, or null if it had no v2 entry.
   std::shared_ptr<const applied_changes> take_changes();
 

@@ -8,12 +8,14 @@ import shutil
 import subprocess
 import threading
 import time
+import urllib.request
 from typing import NamedTuple
 
 from backup_case import ENVIRONMENT, TROUPE, TROUPECTL, BackupCase, SteppedClock, main, member_flags
 
 # isort: split
 from auth_client import OK, Caller, new_request, new_response
+from deadlines import PATIENCE_SECONDS
 from etcd_api import Client
 from migration_case import etcd_restore_tool
 from relay_process import Relay
@@ -266,6 +268,44 @@ class Recovery(BackupCase):
                                  (self.restore("as-is", "--as-is"), [b"172800", b"3600", b"60"])):
             self.assertEqual([kv.key for kv in self.caller(member).call("KV/Range", **ALL_KEYS).kvs], expected)
             self.assertEqual(len(self.caller(member).call("Lease/LeaseLeases").leases), len(expected))
+
+    def test_ends_a_v2_lock_and_clears_the_v2_history(self):
+        def put(member, path, form):
+            urllib.request.urlopen(urllib.request.Request(f"{member.url}/v2/keys/{path}", form, method="PUT")).close()
+
+        source = self.running_troupe("--enable-v2")
+        put(source, "lock", b"value=a&ttl=50")
+        put(source, "service", b"value=a&ttl=3600")
+        self.ctl("snapshot", "save", "saved.db", f"--endpoints={source.address}")
+        (member,) = self.cluster(TROUPE, "restored", 1, "--enable-v2")
+        self.ctl("snapshot", "restore", "saved.db", *member_flags(member))
+        self.start(member)
+        store = self.caller(member)
+        self.assertEqual([store.page(f"/v2/keys/{path}")[0] for path in ("lock", "service")], [404, 200])
+        self.assertIn(b'"errorCode":401', store.page("/v2/keys/service?wait=true&waitIndex=5")[1])
+        put(member, "lock?prevExist=false", b"value=b")
+
+    def test_a_forced_first_start_keeps_the_revision_behind_the_clock(self):
+        self.ctl("snapshot", "save", "saved.db", self.endpoint)
+        (forced,) = self.cluster(TROUPE, "forced", 1, "--force-new-cluster")
+        self.ctl("snapshot", "restore", "saved.db", *member_flags(forced))
+        self.start(forced)
+        earlier = self.put(forced, b"first")
+        self.assertGreater(self.put(self.restore("again"), b"second"), earlier)
+
+    def test_a_command_under_a_lock_ends_after_a_restore_behind_its_relay(self):
+        self.ctl("snapshot", "save", "saved.db", self.endpoint)
+        relay = self.enterContext(Relay(TROUPE, self.home / "relay", [self.member]))
+        holder = subprocess.Popen([TROUPECTL, f"--endpoints={relay.address}", "lock", "--ttl=3600", "job", "--", "sh",
+                                   "-c", "echo; exec sleep 3600"], env=ENVIRONMENT, stdout=subprocess.PIPE)
+        self.enterContext(holder)
+        self.addCleanup(holder.kill)
+        holder.stdout.readline()
+        self.member.kill()
+        shutil.rmtree(self.member.data_dir)
+        self.ctl("snapshot", "restore", "saved.db", *member_flags(self.member))
+        self.start(self.member)
+        self.assertEqual(holder.wait(PATIENCE_SECONDS), 1)
 
     def test_keeps_the_revision_under_the_names_of_etcds_tools(self):
         revision = self.put(self.member, b"value")

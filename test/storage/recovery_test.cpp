@@ -41,6 +41,11 @@ struct recovering_store : testing::Test {
     put(key, lease);
   }
 
+  void recover() {
+    v2::tree v2_keys{*store};
+    apply::recover(*store, v2_keys, recovery, changes);
+  }
+
   void commit() {
     store->commit({{1}, store->applied().index + 1});
   }
@@ -75,10 +80,10 @@ TEST_F(recovering_store, reads_the_history_around_skips_of_one_batch_after_a_res
 
 TEST_F(recovering_store, continues_by_the_clock_or_else_past_the_highest_known_revision) {
   recovery.set_now_ms(start_of_2025_ms + 1000);
-  apply::recover(*store, recovery, changes);
+  recover();
   EXPECT_EQ(store->revision(), 100'000);
   recovery.set_highest_revision(200'000);
-  apply::recover(*store, recovery, changes);
+  recover();
   EXPECT_EQ(store->revision(), 1'000'200'000);
 }
 
@@ -90,7 +95,7 @@ TEST_F(recovering_store, keeps_only_long_leases_that_guard_no_lock) {
   put_leased("long", 5, 101);
   recovery.set_now_ms(100'000);
   recovery.add_lost_leases(3);
-  apply::recover(*store, recovery, changes);
+  recover();
   commit();
   std::vector<std::string> keys;
   store->snapshot()->visit({}, store->revision(), [&](const mvcc::key_value_view& kv) {

@@ -109,8 +109,13 @@ void add_recovery(opened_data& data, std::int64_t now_ms, std::vector<entry>& ad
   if (added.empty())
     begin_own_term(data);
   record::PublishMember carrier;
-  carrier.mutable_recovery()->set_moment_ms(last_change_ms(data, now_ms));
+  // A second recovery in the same millisecond would put the revision ahead of the clock.
+  if (const auto restored = std::exchange(data.recovery, std::nullopt))
+    *carrier.mutable_recovery() = *restored;
+  else
+    carrier.mutable_recovery()->set_moment_ms(last_change_ms(data, now_ms));
   carrier.mutable_recovery()->set_now_ms(now_ms);
+  carrier.mutable_recovery()->clear_is_bumped();
   for (const auto& payload :
        {encode_raise_feature_level(apply::recovery_feature_level),
         encode_command(command_kind::publish_member, carrier.SerializeAsString())})
