@@ -54,7 +54,7 @@ kv::put ownership::remind(const std::string& name, reminder::time due) const {
   const auto& prefix = actor_->shard->reminders;
   meshes::require(!prefix.empty(),
                   "a reminder needs caf::reacts_to<troupe::reminder> in the actor's interface");
-  meshes::require(name.size() <= meshes::max_name_bytes && name.find('/') == std::string::npos,
+  meshes::require(name.size() <= meshes::max_name_bytes && !name.contains('/'),
                   "a reminder's name must have at most 1024 bytes, and no slash");
   meshes::require(due >= reminder::time{}, "a reminder cannot be due before 1970");
   return {meshes::reminder_key(prefix, due, id(), name)};

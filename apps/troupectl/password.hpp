@@ -14,7 +14,7 @@ std::string ask_password(context& it, std::string_view prompt);
 
 /// Returns whether session_of() prompts for these values of --user and --password.
 inline bool needs_prompt(const std::string& user, const std::string& password) {
-  return !user.empty() && password.empty() && user.find(':') == user.npos;
+  return !user.empty() && password.empty() && !user.contains(':');
 }
 
 /// Returns the session for the values of --user and --password, and prompts if neither has the

@@ -28,7 +28,7 @@ inline std::string read_secret_file(const std::string& path) {
 /// @throws std::range_error if the line is empty or not text.
 inline std::string parse_password(std::string line) {
   line.resize(std::min(line.size(), line.find_first_of("\r\n")));
-  if (line.starts_with("\xff\xfe") || line.starts_with("\xfe\xff") || line.find('\0') != line.npos)
+  if (line.starts_with("\xff\xfe") || line.starts_with("\xfe\xff") || line.contains('\0'))
     throw std::range_error{"the file is UTF-16 or binary; save it as UTF-8"};
   if (constexpr std::string_view mark = "\xef\xbb\xbf"; line.starts_with(mark))
     line.erase(0, mark.size());

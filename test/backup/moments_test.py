@@ -9,7 +9,6 @@ import time
 
 from backup_case import (
     ENVIRONMENT,
-    TROUPE,
     TROUPECTL,
     YEAR_SECONDS,
     BackupCase,

@@ -46,7 +46,8 @@ class Restore(DamageCase):
             restored = self.restored(f"--time={moment}", *flags)
             self.assertEqual(self.value(restored), b"before")
             self.assertGreater(revision_of(self.caller(restored)), newest)
-        self.assertEqual(revision_of(self.caller(self.restored("--bump-revision=500", "--mark-compacted"))), newest + 500)
+        bumped = self.restored("--bump-revision=500", "--mark-compacted")
+        self.assertEqual(revision_of(self.caller(bumped)), newest + 500)
 
         first, second = self.cluster(TROUPE, "pair", 2)
         output = self.backup("restore", *member_flags(first), f"--time={moment}")

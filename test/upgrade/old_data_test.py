@@ -172,8 +172,8 @@ class OldData(unittest.TestCase):
                 with self.server, Connection(API, self.server, user) as store:
                     self.assertEqual({at: store.result("KV/Range", **ALL_KEYS, revision=int(at))
                                       for at in expected["ranges"]}, expected["ranges"])
-                    self.assertEqual(store.events(expected["compacted"], expected["revision"])[:len(expected["events"])],
-                                     expected["events"])
+                    events = store.events(expected["compacted"], expected["revision"])
+                    self.assertEqual(events[:len(expected["events"])], expected["events"])
                     self.assertGreater(store.call("KV/Put", key=b"next").header.revision, expected["revision"] + 10**9)
 
 

@@ -160,8 +160,8 @@ class Durability(Case):
         self.troupectl("--endpoints", member.address, "snapshot", "save", backup)
         flags = ["--enable-v2", "--feature-gates=InitialCorruptCheck=true"]
         restored = Server(TROUPE, self.directory / "restored", flags)
-        self.troupectl("snapshot", "restore", backup, "--as-is", "--name", restored.name, "--data-dir", restored.data_dir,
-                       "--initial-advertise-peer-urls", restored.peer_url,
+        self.troupectl("snapshot", "restore", backup, "--name", restored.name, "--data-dir", restored.data_dir,
+                       "--as-is", "--initial-advertise-peer-urls", restored.peer_url,
                        "--initial-cluster", f"{restored.name}={restored.peer_url}")
         with restored:
             self.assertEqual(contents(restored), contents(member))

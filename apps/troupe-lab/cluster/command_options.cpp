@@ -128,7 +128,7 @@ std::optional<command_options> read_options(std::span<const std::string> argumen
   if (result.program.empty() && (result.is_search || dashes != arguments.end()))
     throw cli::usage_error{"name the program to run after ' -- '"};
   result.last_seed = result.first_seed;
-  const bool is_range = values.text("seeds").find('-') != std::string::npos;
+  const bool is_range = values.text("seeds").contains('-');
   if (is_range && values.given("seed"))
     throw cli::usage_error{"--seeds FIRST-LAST replaces --seed"};
   if (is_range)

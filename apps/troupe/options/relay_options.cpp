@@ -98,7 +98,7 @@ void add_upstream(const settings& given, relay_config& relay) {
     throw option_error(1, "--endpoints is required: the client URLs of the cluster");
   // The error for a malformed endpoint would write the password to the log.
   for (const auto& endpoint : relay.endpoints)
-    if (endpoint.find('@') != endpoint.npos && !endpoint.starts_with("unix"))
+    if (endpoint.contains('@') && !endpoint.starts_with("unix"))
       throw option_error(1, "--endpoints must not contain a user or password; use --user and "
                             "--password-file");
   relay.password = password_of(given);

@@ -122,7 +122,7 @@ tls::self_signed_options self_signed_of(const settings& given, const std::vector
     const auto host = one.is_unix() ? peer::tls_host_of_socket(one.host) : one.host;
     // Clients verify a Unix socket by its file name, unless that has the form of host and port.
     const auto file = one.host.substr(one.host.rfind('/') + 1);
-    for (const auto& name : {host, one.is_unix() && file.find(':') == file.npos ? file : host})
+    for (const auto& name : {host, one.is_unix() && !file.contains(':') ? file : host})
       if (!name.empty() && std::ranges::count(result.hosts, name) == 0)
         result.hosts.push_back(name);
   }

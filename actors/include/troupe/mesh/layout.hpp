@@ -82,6 +82,7 @@ private:
   template <class T>
   void add_type() {
     if constexpr (std::is_default_constructible_v<T>)
+      // NOLINTNEXTLINE(bugprone-invalid-enum-default-initialization): only the type is used.
       if (T value{}; seen_.insert(typeid(T)).second)
         return add_field(value);
     text += typeid(T).name();
