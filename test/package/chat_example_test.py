@@ -161,7 +161,8 @@ class Processes(unittest.TestCase):
             self.server.start()
             self.server.wait_ready()
             self.wait_for_work(range(PROCESSES))
-            self.check_rooms(int(re.search(r", revision (\d+)", said)[1]) + 1)
+            # By default, the revision after the restored one is skipped.
+            self.check_rooms(int(re.search(r", revision (\d+)", said)[1]) + (1 if bump else 0))
         self.check_sessions_end()
 
 
