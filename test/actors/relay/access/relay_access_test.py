@@ -50,12 +50,13 @@ class WatchStream:
         case.addCleanup(client.close)
         case.addCleanup(self._requests.put, None)
 
-    def send(self, key, range_end=b""):
-        self._requests.put(API.WatchRequest(create_request={"key": key, "range_end": range_end}).SerializeToString())
+    def send(self, key, range_end=b"", start_revision=0):
+        request = {"key": key, "range_end": range_end, "start_revision": start_revision}
+        self._requests.put(API.WatchRequest(create_request=request).SerializeToString())
 
-    def create(self, key, range_end=b""):
+    def create(self, key, range_end=b"", start_revision=0):
         """Returns [] if the watch runs."""
-        self.send(key, range_end)
+        self.send(key, range_end, start_revision)
         return self.next()
 
     def next(self):
@@ -245,31 +246,33 @@ class OnTroupe(AnyUpstream, AccessCase):
         upper = self.start_relay(*AS_ROOT)
         self.start_relay(*AS_ROOT, "--prefixes=a/,b/", upstream=upper)
 
-        def watchers(token):
-            streams = [WatchStream(self, relay, token) for relay in (upper, self.relay)]
-            self.assertEqual([each.create(b"a/1") for each in streams], [[], []])
+        def watchers(caller):
+            # Like a follower, a relay may lag, and would then start the watch before the last write.
+            start = caller.call("KV/Range", key=b"a/1").header.revision + 1
+            streams = [WatchStream(self, relay, caller.token) for relay in (upper, self.relay)]
+            self.assertEqual([each.create(b"a/", b"a0", start) for each in streams], [[], []])
             return streams
 
-        streams = watchers(None)
+        streams = watchers(anonymous)
         root = anonymous.enable_auth()
-        root.call("KV/Put", key=b"a/1")
+        root.call("KV/Put", key=b"a/first")
         self.assertEqual([each.next() for each in streams], [NO_USER] * 2)
-        kept = watchers(root.token)
+        kept = watchers(root)
         for user, method, fields, end in [
             ("alice", "UserRevokeRole", {"name": "alice", "role": "alice"}, DENIED),
             ("bob", "RoleRevokePermission", {"role": "bob", "key": b"a/", "range_end": b"a0"}, DENIED),
             ("carol", "UserDelete", {"name": "carol"}, EXPIRED),
         ]:
-            token = root.add_user(user, prefix("READ", b"a/")).token
-            streams, subscriber = watchers(token), self.subscribe("a/1", token=token)
+            caller, key = root.add_user(user, prefix("READ", b"a/")), f"a/{user}"
+            streams, subscriber = watchers(caller), self.subscribe(key, token=caller.token)
             self.assertIn("started", subscriber.next())
-            root.call("KV/Put", key=b"a/1")
-            self.assertEqual([each.next() for each in streams + kept], [[b"a/1"]] * 4)
-            self.assertIn("a/1", subscriber.next())
+            root.call("KV/Put", key=key.encode())
+            self.assertEqual([each.next() for each in streams + kept], [[key.encode()]] * 4)
+            self.assertIn(key, subscriber.next())
             root.call(f"Auth/{method}", **fields)
-            root.call("KV/Put", key=b"a/1")
-            self.assertEqual([each.next() for each in streams + kept], [end] * 2 + [[b"a/1"]] * 2)
-            self.assertNotIn("a/1", subscriber.next())
+            root.call("KV/Put", key=key.encode())
+            self.assertEqual([each.next() for each in streams + kept], [end] * 2 + [[key.encode()]] * 2)
+            self.assertNotIn(key, subscriber.next())
 
     def test_a_relay_lends_its_certificate_only_while_auth_is_on(self):
         authority = Authority(self.directory / "ca")
