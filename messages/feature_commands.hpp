@@ -47,9 +47,6 @@ struct txn_read_limit {
   std::uint64_t bytes = 0;
 };
 
-/// The feature level from which `command_kind::limited_txn` may be proposed.
-inline constexpr std::uint32_t limited_txn_level = 1;
-
 /// @param request an encoded etcdserverpb.TxnRequest.
 inline blob encode_limited_txn(const txn_read_limit& limit, std::string_view request) {
   std::string bytes;

@@ -20,7 +20,6 @@ struct bootstrap_id {
 };
 
 /// What a member announces on a peer connection: before its hello, and again when it changes.
-/// Releases without feature levels drop it and send none, which counts as the default value.
 struct features_v1 {
   /// The highest cluster feature level that the sender's release supports.
   std::uint32_t supported_level = 0;

@@ -45,9 +45,6 @@ struct member_health {
   friend bool operator==(const member_health&, const member_health&) = default;
 };
 
-/// The feature level from which members send `lag_report_v1`.
-inline constexpr std::uint32_t lag_report_level = 4;
-
 /// Sent to the voters by a member whose log or store lags, and by them in response.
 struct lag_report_v1 {
   member_id from;
@@ -68,9 +65,6 @@ template <class Inspector>
 typename Inspector::result_type inspect(Inspector& f, lag_report_v1& x) {
   return f(x.from, x.leader, x.window_ms, x.log_lag_ms, x.apply_lag_ms, x.applied, x.healthy);
 }
-
-/// The feature level from which members send `apply_progress_v1`.
-inline constexpr std::uint32_t apply_progress_level = 5;
 
 /// A leader's request for the progress of a follower's store, or the response.
 struct apply_progress_v1 {

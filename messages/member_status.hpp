@@ -46,11 +46,8 @@ typename Inspector::result_type inspect(Inspector& f, status_report_v1& x) {
            x.db_bytes_in_use, x.quota_bytes, x.quarantined);
 }
 
-/// `status_details_v1` is sent only to peers that support this feature level.
-inline constexpr std::uint32_t status_details_level = 4;
-
 /// Asks a peer for further figures, which it returns in the same message. It precedes the
-/// `status_request_v1` of its round, so a report without details comes from an older release.
+/// `status_request_v1` of its round.
 struct status_details_v1 {
   std::uint64_t round = 0;
   bool with_load = false;

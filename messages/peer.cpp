@@ -32,7 +32,7 @@ std::string to_string(hello_refusal reason) {
     return "bootstrap ID mismatch: the members belong to two different clusters that were "
            "bootstrapped with the same configuration";
   case hello_refusal::older_release:
-    return "the member's release is too old for the cluster feature level";
+    return "the member's release is too old for this cluster";
   }
   return "unknown reason " + std::to_string(static_cast<unsigned>(reason));
 }

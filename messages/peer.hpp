@@ -59,7 +59,7 @@ enum class hello_refusal : std::uint8_t {
   second_process,
   /// The two members come from different bootstraps of the same configuration.
   other_bootstrap,
-  /// The sender's release does not support the cluster's feature level.
+  /// The sender's release supports less than the cluster's feature level, or than the floor.
   older_release,
 };
 

@@ -268,6 +268,21 @@ typename Inspector::result_type inspect(Inspector& f, link_probe_v1& x) {
   return f(x.from, x.route, x.hop);
 }
 
+/// From a member without a leader to the voters: its log has lost a tail that it may have
+/// acknowledged. See `tail_guard`.
+struct torn_tail_v1 {
+  member_id from;
+  /// The last entry that its log still has.
+  entry_id last;
+
+  friend bool operator==(const torn_tail_v1&, const torn_tail_v1&) = default;
+};
+
+template <class Inspector>
+typename Inspector::result_type inspect(Inspector& f, torn_tail_v1& x) {
+  return f(x.from, x.last);
+}
+
 /// To who forwarded them: these did not get into the log and never will by that message.
 struct forward_refused {
   /// Of the receiver, when it forwarded.

@@ -7,8 +7,7 @@
 #include <string>
 #include <vector>
 
-/// The exchange between a starting member and a peer, before any hello. The sender cannot know the
-/// cluster's feature level yet; an older release ignores the request.
+/// The exchange between a starting member and a peer, before any hello.
 namespace troupe {
 
 /// Asks for the receiver's `rejoin_status_v1`. With an `old_id`, it also asks the receiver to
@@ -49,7 +48,7 @@ typename Inspector::result_type inspect(Inspector& f, observed_member& x) {
   return f(x.id, x.boot, x.acknowledged, x.is_voter, x.connected, x.term);
 }
 
-/// The response. The default value stands for an older release.
+/// The response. The default value stands for a member that sent none.
 struct rejoin_status_v1 {
   /// The sender has --auto-rejoin, and the request came over TLS if the sender has peer TLS.
   bool accepts_rejoin = false;

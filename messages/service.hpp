@@ -27,8 +27,8 @@ struct awaited_call {
   time_point repeat_until = {};
   /// The term in which it was proposed.
   term_t term = {};
-  /// See `propose::term`.
-  bool is_bound = false;
+  /// See `propose::term`. Cleared if the log can no longer show that the proposal is lost.
+  bool is_bound = true;
 };
 
 /// To the applier, before the proposals of these counters go to member: it alone answers for them.

@@ -82,6 +82,10 @@ CAF_ADD_TYPE_ID(troupe, (troupe::lag_report_v1))
 CAF_ADD_TYPE_ID(troupe, (troupe::apply_progress_v1))
 CAF_ADD_TYPE_ID(troupe, (troupe::rejoin_request_v1))
 CAF_ADD_TYPE_ID(troupe, (troupe::rejoin_status_v1))
+CAF_ADD_TYPE_ID(troupe, (troupe::forward_propose_v2))
+CAF_ADD_TYPE_ID(troupe, (troupe::stop_notice_v1))
+CAF_ADD_TYPE_ID(troupe, (troupe::link_probe_v1))
+CAF_ADD_TYPE_ID(troupe, (troupe::torn_tail_v1))
 // Between a node and the programs that watch it as remote actors.
 CAF_ADD_TYPE_ID(troupe, (troupe::subscribe_v1))
 CAF_ADD_TYPE_ID(troupe, (troupe::started_v1))
@@ -92,10 +96,6 @@ CAF_ADD_TYPE_ID(troupe, (troupe::unsubscribe_v1))
 CAF_ADD_TYPE_ID(troupe, (troupe::subscribe_v2))
 CAF_ADD_TYPE_ID(troupe, (troupe::subscribe_v3))
 CAF_ADD_TYPE_ID(troupe, (troupe::progress_v1))
-// Between members, from feature level 7 on.
-CAF_ADD_TYPE_ID(troupe, (troupe::forward_propose_v2))
-CAF_ADD_TYPE_ID(troupe, (troupe::stop_notice_v1))
-CAF_ADD_TYPE_ID(troupe, (troupe::link_probe_v1))
 CAF_END_TYPE_ID_BLOCK(troupe)
 
 // caf::make_error(errc::..., context...) gives an error of this category.

@@ -40,8 +40,8 @@ GENERAL_SIMULATOR = ("actors/sim/core/", "actors/sim/chart/")
 LAB_STORE = ("actors/lab/store/", "actors/sim/cluster/")
 ONLY_IN = {"rocksdb/": ("storage/",), "boost/program_options": ("actors/cli/",)}
 # What CAF's manual does not document. General uses belong in actors/scheduler. Check these files too when CAF changes.
-CAF_INTERNALS = re.compile(r"<caf/(detail|intrusive|policy|scheduler|io/network)/|caf::(resumable|mailbox_element)\b|"
-                           r"caf::(detail|policy|scheduler|io::network)::|mailbox\(\)")
+CAF_INTERNALS = re.compile(r"<caf/(detail|intrusive|policy|scheduler|io/network|io/basp)/|<caf/mailbox_element|"
+                           r"caf::(resumable|mailbox_element)\b|caf::(detail|policy|scheduler|io::network)::|mailbox\(\)")
 USES_CAF_INTERNALS = {
     "actors/edge/sockets/client_doorman", "actors/edge/sockets/client_sockets",
     "actors/edge/sockets/edge_rounds", "actors/include/troupe/lab/fields", "actors/include/troupe/lab/node_type",
@@ -52,6 +52,7 @@ USES_CAF_INTERNALS = {
     "actors/sim/cluster/cluster_checks", "actors/sim/core/stage", "actors/watch/session/watch_service",
     "actors/watch/watcher/job_train", "actors/include/troupe/mesh/interface", "actors/mesh/codec",
     "actors/include/troupe/mesh/layout", "actors/mesh/delivery", "actors/watch/remote/remote_port",
+    "actors/node/wiring/embedded_edge", "actors/peer/peer_manager", "actors/peer/raft_codec", "actors/raft/forward",
 }
 
 

@@ -153,7 +153,7 @@ void apply_core::on(store_result result, apply_output& out) {
     quotas_.on(*result.quotas);
   for (const auto& [folder, verdict] : result.verdicts)
     quotas_.on_verdict(folder, verdict);
-  quotas_.on(result.events, store_.floor, store_.progress.feature_level);
+  quotas_.on(result.events, store_.floor);
   if (result.pinned)
     out.quota_scan = quotas_.start_scan(std::move(result.pinned));
   check_prefix_quotas(out);

@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <ranges>
 #include <utility>
 
 namespace troupe::apply {
@@ -16,6 +17,7 @@ feature_tracker::feature_tracker(member_id self, bootstrap_id stored)
 void feature_tracker::on(const configuration& members) {
   if (const auto recorded = bootstrap_id_of(members))
     status_.bootstrap = recorded;
+  voters_ = members.voters();
   members_.clear();
   for (const auto& [id, member] : members.everyone())
     members_.push_back(id);
@@ -47,19 +49,35 @@ void feature_tracker::update() {
     status_.waiting_for = *holds_back;
 }
 
+// No member waits for an absent one to reach the floor: it must support that level to connect.
+std::uint32_t feature_tracker::wanted_level(const raft_status& raft) const {
+  const auto level_of = [this](member_id id) -> std::uint32_t {
+    const auto found = announced_.by_member.find(id);
+    if (found != announced_.by_member.end())
+      return found->second.supported_level;
+    return id == self_ ? supported_feature_level : 0;
+  };
+  if (raft.role == raft_role::leader)
+    return std::max(minimum_feature_level,
+                    std::ranges::min(members_ | std::views::transform(level_of)));
+  // A leader of the previous release waits for all members, and this member's writes with it. Its
+  // quorum may still include members that are too old, and that the new level would stop.
+  const auto connected = std::ranges::count_if(voters_, level_of);
+  return level_of(raft.leader) == minimum_feature_level && 2 * connected > std::ssize(voters_)
+           ? minimum_feature_level
+           : 0;
+}
+
 std::optional<blob> feature_tracker::proposal(const raft_status& raft, time_point now) {
   // With an entry of its own term applied, the leader knows the committed members and level.
-  if (status_.level >= supported_feature_level || raft.role != raft_role::leader
-      || applied_term_ != raft.term || members_.empty() || now < next_proposal_)
+  if (status_.level >= supported_feature_level || applied_term_ != raft.term || members_.empty())
     return std::nullopt;
-  auto common = supported_feature_level;
-  for (const auto id : members_)
-    if (id != self_)
-      common = std::min(common, announced_.by_member[id].supported_level);
-  if (common <= status_.level)
+  const auto level = wanted_level(raft);
+  if (level <= status_.level || (level <= proposed_level_ && now < next_proposal_))
     return std::nullopt;
+  proposed_level_ = level;
   next_proposal_ = now + std::chrono::seconds{1};
-  return encode_raise_feature_level(common);
+  return encode_raise_feature_level(level);
 }
 
 } // namespace troupe::apply

@@ -1,7 +1,6 @@
 #include "actors/apply/quota_guard.hpp"
 
 #include "messages/command.hpp"
-#include "messages/feature_level.hpp"
 #include "messages/proto/record.pb.h"
 
 #include <algorithm>
@@ -103,8 +102,7 @@ auto quota_guard::track(std::string_view name, const troupepb::Quota* quota, boo
   return &*folders_.emplace(name, folder{.quota = quota, .floor = floor_}).first;
 }
 
-void quota_guard::on(std::span<const mvcc::event> events, std::int64_t floor,
-                     std::uint32_t feature_level) {
+void quota_guard::on(std::span<const mvcc::event> events, std::int64_t floor) {
   if (!table_->quotas().empty())
     for (const auto& change : events) {
       has_news_ = true;
@@ -116,11 +114,9 @@ void quota_guard::on(std::span<const mvcc::event> events, std::int64_t floor,
           judge(*entry);
         }
     }
-  const bool can_drain = feature_level >= quota_drain_feature_level;
-  if (floor == floor_ && can_drain == can_drain_)
+  if (floor == floor_)
     return;
   floor_ = floor;
-  can_drain_ = can_drain;
   for (auto& entry : folders_)
     judge(entry);
   recheck_overflows();
@@ -141,11 +137,10 @@ void quota_guard::judge(folder_map::value_type& entry) {
   else if (end == 0 && each.applied.state != QuotaUsage::OPEN)
     end = quota::margin_end(max_bytes, usage.bytes - usage.history_bytes);
   const auto percent = percent_of(usage, *each.quota);
-  each.wanted = {percent >= 100 ? QuotaUsage::FULL : QuotaUsage::OPEN, can_drain_ ? end : 0};
+  each.wanted = {percent >= 100 ? QuotaUsage::FULL : QuotaUsage::OPEN, end};
   if (end != 0 && usage.bytes >= end)
-    each.wanted.state = can_drain_ && usage.bytes / quota::closing_factor < end
-                          ? QuotaUsage::LIMITED
-                          : QuotaUsage::CLOSED;
+    each.wanted.state =
+      usage.bytes / quota::closing_factor < end ? QuotaUsage::LIMITED : QuotaUsage::CLOSED;
   if (each.wanted != each.applied)
     to_propose_.insert(name);
   else if (!to_propose_.empty())

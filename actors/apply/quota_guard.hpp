@@ -30,7 +30,7 @@ public:
   void on_verdict(const std::string& name, const quota::verdict& verdict);
 
   /// @param floor the compaction revision after the events.
-  void on(std::span<const mvcc::event> events, std::int64_t floor, std::uint32_t feature_level);
+  void on(std::span<const mvcc::event> events, std::int64_t floor);
 
   bool wants_scan() const {
     return scanning_.empty() && !to_scan_.empty();
@@ -89,8 +89,6 @@ private:
   /// The folders whose verdict differs from the wanted one.
   std::set<std::string> to_propose_;
   std::int64_t floor_ = 0;
-  /// The feature level has LIMITED.
-  bool can_drain_ = false;
   std::set<std::string> to_scan_;
   /// The prefixes of the scan in progress.
   std::vector<std::string> scanning_;

@@ -175,8 +175,7 @@ void lease_manager_host::finish(lease_output&& decided, call_output&& out, time_
       break;
   }
   for (auto& each : proposals)
-    if (decode_command(each.payload)->kind == command_kind::lease_expiry && stamps_expiries
-        && stamps_expiries())
+    if (decode_command(each.payload)->kind == command_kind::lease_expiry && stamps_expiries)
       each.payload = encode_with_stamp(
         encode_stamp(time->unix_nanoseconds() / 1'000'000, stamp::cause::expiry), each.payload);
   if (!proposals.empty())

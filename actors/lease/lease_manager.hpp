@@ -89,8 +89,8 @@ struct lease_manager_host {
   bool timer_runs = false;
   /// The actor sends this after the step, so that it receives the reply.
   std::optional<renewal_check_request> to_check;
-  /// Whether expiries get a `stamp` now. Null: never.
-  std::function<bool()> stamps_expiries;
+  /// Whether expiries get a `stamp`.
+  bool stamps_expiries = false;
 
 private:
   /// Logs leadership changes and failed revocations, and counts expired leases for `log_expired`.

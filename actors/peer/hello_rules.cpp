@@ -41,8 +41,9 @@ hello_refusal hello_rules::refusal_of(const features_v1& theirs) const {
   const auto ours = own_.features.bootstrap;
   if (ours && theirs.bootstrap && ours != theirs.bootstrap)
     return hello_refusal::other_bootstrap;
-  return theirs.supported_level < own_.features.level ? hello_refusal::older_release
-                                                      : hello_refusal::none;
+  return theirs.supported_level < std::max(own_.features.level, minimum_feature_level)
+           ? hello_refusal::older_release
+           : hello_refusal::none;
 }
 
 hello_refusal hello_rules::refusal_of(const hello_v1& said, member_id expected,
@@ -81,98 +82,6 @@ hello_refusal hello_rules::judge(const hello_v1& said, member_id expected,
   if (result == hello_refusal::none && is_configured(said.member))
     seen_[said.member] = {said.boot, said.incarnation};
   return result;
-}
-
-member_id sender_of(const request_vote& what) {
-  return what.candidate;
-}
-
-member_id sender_of(const request_vote_reply& what) {
-  return what.voter;
-}
-
-member_id sender_of(const append& what) {
-  return what.leader;
-}
-
-member_id sender_of(const append_reply& what) {
-  return what.follower;
-}
-
-member_id sender_of(const apply_progress_v1& what) {
-  return what.from;
-}
-
-member_id sender_of(const lag_report_v1& what) {
-  return what.from;
-}
-
-member_id sender_of(const lead_promise& what) {
-  return what.follower;
-}
-
-member_id sender_of(const timeout_now& what) {
-  return what.leader;
-}
-
-member_id sender_of(const forward_propose& what) {
-  return what.from;
-}
-
-member_id sender_of(const forward_propose_v2& what) {
-  return what.what.from;
-}
-
-member_id sender_of(const link_probe_v1& what) {
-  return what.from;
-}
-
-member_id sender_of(const stop_notice_v1& what) {
-  return what.from;
-}
-
-member_id sender_of(const forward_refused&) {
-  return {};
-}
-
-member_id sender_of(const forward_read& what) {
-  return what.from;
-}
-
-member_id sender_of(const forward_read_reply&) {
-  return {};
-}
-
-member_id sender_of(const snapshot_offer& what) {
-  return what.from;
-}
-
-member_id sender_of(const snapshot_request& what) {
-  return what.from;
-}
-
-member_id sender_of(const snapshot_chunk& what) {
-  return what.from;
-}
-
-member_id sender_of(const snapshot_end& what) {
-  return what.from;
-}
-
-member_id sender_of(const forward_lease& what) {
-  return what.from;
-}
-
-member_id sender_of(const forward_lease_reply&) {
-  return {};
-}
-
-member_id sender_of(const state_mark_v1& what) {
-  return what.from;
-}
-
-member_id sender_of(const state_wanted_v1& what) {
-  return what.from;
 }
 
 namespace {
@@ -226,6 +135,9 @@ std::uint64_t size_of(const forward_lease_reply& what) {
 std::string describe_refused_peer(hello_refusal reason) {
   if (reason == hello_refusal::removed)
     return "the peer was permanently removed from the cluster";
+  if (reason == hello_refusal::older_release)
+    return "the peer's release is too old; upgrade the peer. If that would skip a release, first "
+           "run the previous release on all members, this one included";
   return to_string(reason)
          + (reason == hello_refusal::other_cluster ? ": the peer belongs to another cluster" : "");
 }

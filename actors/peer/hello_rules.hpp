@@ -1,14 +1,10 @@
 #pragma once
 
 #include "messages/features.hpp"
-#include "messages/health.hpp"
 #include "messages/ids.hpp"
-#include "messages/lease.hpp"
 #include "messages/membership.hpp"
 #include "messages/peer.hpp"
-#include "messages/raft.hpp"
-#include "messages/snapshot.hpp"
-#include "messages/state_mark.hpp"
+#include "messages/peer_messages.hpp"
 
 #include <cstdint>
 #include <map>
@@ -54,7 +50,7 @@ public:
 
   /// @param expected the member that must be at the other end; 0: any. If the result is `none` and
   /// the member is configured, its boot count and incarnation are remembered.
-  hello_refusal judge(const hello_v1& said, member_id expected, const features_v1& theirs = {});
+  hello_refusal judge(const hello_v1& said, member_id expected, const features_v1& theirs);
 
   bool is_configured(member_id id) const {
     return configured_.contains(id);
@@ -75,31 +71,6 @@ private:
   std::set<member_id> configured_;
   std::set<member_id> removed_;
 };
-
-/// Who says that it sent a message between members; 0 if the message does not tell.
-member_id sender_of(const request_vote& what);
-member_id sender_of(const request_vote_reply& what);
-member_id sender_of(const append& what);
-member_id sender_of(const append_reply& what);
-member_id sender_of(const lead_promise& what);
-member_id sender_of(const lag_report_v1& what);
-member_id sender_of(const apply_progress_v1& what);
-member_id sender_of(const timeout_now& what);
-member_id sender_of(const forward_propose& what);
-member_id sender_of(const forward_propose_v2& what);
-member_id sender_of(const stop_notice_v1& what);
-member_id sender_of(const link_probe_v1& what);
-member_id sender_of(const forward_refused& what);
-member_id sender_of(const forward_read& what);
-member_id sender_of(const forward_read_reply& what);
-member_id sender_of(const snapshot_offer& what);
-member_id sender_of(const snapshot_request& what);
-member_id sender_of(const snapshot_chunk& what);
-member_id sender_of(const snapshot_end& what);
-member_id sender_of(const forward_lease& what);
-member_id sender_of(const forward_lease_reply& what);
-member_id sender_of(const state_mark_v1& what);
-member_id sender_of(const state_wanted_v1& what);
 
 /// About what a message takes on its way; never 0.
 std::uint64_t size_of(const append& what);

@@ -44,12 +44,12 @@ void describe(caf::actor_system& system, connection opened, std::chrono::millise
                  const std::set<std::string>&) { remote = other; },
              failed);
   if (remote) {
-    // An older release drops the first request. Responses keep their order, so it costs no wait.
     const auto session = caf::actor_cast<described>(remote);
     self->send(session, request);
     self->request(session, patience, describe_v1{})
       .receive([&](const description_v1& answer) { result.description = answer; }, failed);
-    // A marker ends the wait: after caf::after, CAF leaks an actor that skipped a stale timeout.
+    // Responses keep their order, so the status has arrived. A marker ends the wait otherwise:
+    // after caf::after, CAF leaks an actor that skipped a stale timeout.
     self->send(self, caf::tick_atom_v);
     self->receive([&](const rejoin_status_v1& status) { result.status = status; },
                   [](caf::tick_atom) {});

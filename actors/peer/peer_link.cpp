@@ -7,7 +7,6 @@
 #include "actors/runtime/log/log.hpp"
 #include "actors/scheduler/indexed_behavior.hpp"
 #include "actors/scheduler/opt_in.hpp"
-#include "messages/feature_level.hpp"
 
 #include <algorithm>
 #include <caf/actor_cast.hpp>
@@ -217,10 +216,8 @@ void on_features(link_pointer self, const features_v1& features) {
 
 void announce_urls(link_pointer self, const hello_judged& judged) {
   using receiver = caf::typed_actor<caf::reacts_to<description_v1>>;
-  if (self->state.peer_features.supported_level >= url_announcement_feature_level)
-    self->send(
-      caf::actor_cast<receiver>(self->state.remote),
-      description_v1{judged.answer.cluster, judged.answer.member, judged.configuration, {}});
+  self->send(caf::actor_cast<receiver>(self->state.remote),
+             description_v1{judged.answer.cluster, judged.answer.member, judged.configuration, {}});
 }
 
 void on_hello(link_pointer self, const hello_v1& said) {
@@ -328,6 +325,8 @@ void pass_on(link_pointer self, const Message& what) {
   carry_out(self, *step);
 }
 
+void note_acknowledged(link_pointer, const auto&) {}
+
 /// Keeps the evidence against an old copy of the peer's directory beyond this member's leadership.
 /// Only committed entries count: a later leader may truncate the others.
 void note_acknowledged(link_pointer self, const append& rpc) {
@@ -384,33 +383,11 @@ peer_link_actor::behavior_type link_behavior(link_pointer self,
   // It ends without a word when the node has failed.
   self->monitor(host->network.manager);
   offer_status_requests(self);
-  peer_link_actor::behavior_type handlers{
-    [=](const request_vote& what) { pass_on(self, what); },
-    [=](const request_vote_reply& what) { pass_on(self, what); },
-    [=](const append& what) {
+  auto handlers = raft::each_message<any_peer_message>::behavior<peer_link_actor>(
+    [=](const auto& what) {
       note_acknowledged(self, what);
       pass_on(self, what);
     },
-    [=](const append_reply& what) { pass_on(self, what); },
-    [=](const lead_promise& what) { pass_on(self, what); },
-    [=](const lag_report_v1& what) { pass_on(self, what); },
-    [=](const apply_progress_v1& what) { pass_on(self, what); },
-    [=](const timeout_now& what) { pass_on(self, what); },
-    [=](const forward_propose& what) { pass_on(self, what); },
-    [=](const forward_propose_v2& what) { pass_on(self, what); },
-    [=](const stop_notice_v1& what) { pass_on(self, what); },
-    [=](const link_probe_v1& what) { pass_on(self, what); },
-    [=](const forward_refused& what) { pass_on(self, what); },
-    [=](const forward_read& what) { pass_on(self, what); },
-    [=](const forward_read_reply& what) { pass_on(self, what); },
-    [=](const snapshot_offer& what) { pass_on(self, what); },
-    [=](const snapshot_request& what) { pass_on(self, what); },
-    [=](const snapshot_chunk& what) { pass_on(self, what); },
-    [=](const snapshot_end& what) { pass_on(self, what); },
-    [=](const forward_lease& what) { pass_on(self, what); },
-    [=](const forward_lease_reply& what) { pass_on(self, what); },
-    [=](const state_mark_v1& what) { pass_on(self, what); },
-    [=](const state_wanted_v1& what) { pass_on(self, what); },
     [=](const tick&) { on_tick(self); },
     [=](const link_found&) { carry_out(self, self->state.core->end_pause()); },
     [=](const features_v1& features) { on_features(self, features); },
@@ -425,15 +402,14 @@ peer_link_actor::behavior_type link_behavior(link_pointer self,
     [=](const status_details_v1& details) {
       if (from_other_end(self))
         on_status(self, details);
-      else if (self->state.peer_features.supported_level >= status_details_level)
+      else
         ask_status(self, details);
     },
     [=](const end_peers& order) {
       self->state.outdated = true;
       if (!order.when_lost || !self->state.core->up())
         end(self);
-    },
-  };
+    });
   return inlining::indexed(self, std::move(handlers));
 }
 

@@ -14,7 +14,6 @@
 #include <chrono>
 #include <set>
 #include <utility>
-#include <variant>
 
 namespace troupe::peer {
 
@@ -77,23 +76,6 @@ bool start_missing_links(manager_pointer self) {
   return any;
 }
 
-template <class... Messages>
-raft::peer_handle::behavior_type hand_to_session(raft::peer_handle::pointer self,
-                                                 const session_handle& session,
-                                                 const std::variant<Messages...>*) {
-  return {[=](const Messages&) {
-    self->send(session, say_back{self->current_mailbox_element()->move_content_to_message()});
-  }...};
-}
-
-/// Everything that members say to each other.
-using any_message =
-  std::variant<request_vote, request_vote_reply, append, append_reply, lead_promise, timeout_now,
-               forward_propose, forward_refused, forward_read, forward_read_reply, snapshot_offer,
-               snapshot_request, snapshot_chunk, snapshot_end, forward_lease, forward_lease_reply,
-               state_mark_v1, state_wanted_v1, lag_report_v1, apply_progress_v1, forward_propose_v2,
-               stop_notice_v1, link_probe_v1>;
-
 raft::peer_handle::behavior_type way_back(raft::peer_handle::pointer self,
                                           const session_handle& session,
                                           const caf::actor_addr& manager) {
@@ -103,7 +85,9 @@ raft::peer_handle::behavior_type way_back(raft::peer_handle::pointer self,
     self->quit();
   });
   self->monitor(manager);
-  return hand_to_session(self, session, static_cast<const any_message*>(nullptr));
+  return raft::each_message<any_peer_message>::behavior<raft::peer_handle>([=](const auto&) {
+    self->send(session, say_back{self->current_mailbox_element()->move_content_to_message()});
+  });
 }
 
 /// @returns whether there is a way more, or less.

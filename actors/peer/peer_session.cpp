@@ -31,11 +31,7 @@ void refuse(session_pointer self, const hello_v1& said, hello_refusal reason) {
   log::warn("rejected peer handshake", {{"remote-peer-id", hex(said.member)},
                                         {"remote-addr", to_string(host.config.other_end)},
                                         {"error", describe_refused_peer(reason)}});
-  // A release without feature levels has no text for `older_release`.
-  const bool knows_reason =
-    reason != hello_refusal::older_release || self->state.features.supported_level > 0;
-  self->send(caf::actor_cast<link_face>(self->state.remote),
-             hello_refused_v1{knows_reason ? reason : hello_refusal::other_protocol});
+  self->send(caf::actor_cast<link_face>(self->state.remote), hello_refused_v1{reason});
   // Another hello over this connection would be as good; there is none, so the deadline ends it.
   if (host.network.refused)
     host.network.refused(said.member, reason, false);
@@ -165,30 +161,8 @@ peer_session_actor::behavior_type session_behavior(session_pointer self,
       self->quit();
   });
   self->send(self, tick{});
-  peer_session_actor::behavior_type handlers{
-    [=](const request_vote& what) { pass_on(self, sender_of(what)); },
-    [=](const request_vote_reply& what) { pass_on(self, sender_of(what)); },
-    [=](const append& what) { pass_on(self, sender_of(what)); },
-    [=](const append_reply& what) { pass_on(self, sender_of(what)); },
-    [=](const lead_promise& what) { pass_on(self, sender_of(what)); },
-    [=](const lag_report_v1& what) { pass_on(self, sender_of(what)); },
-    [=](const apply_progress_v1& what) { pass_on(self, sender_of(what)); },
-    [=](const timeout_now& what) { pass_on(self, sender_of(what)); },
-    [=](const forward_propose& what) { pass_on(self, sender_of(what)); },
-    [=](const forward_propose_v2& what) { pass_on(self, sender_of(what)); },
-    [=](const stop_notice_v1& what) { pass_on(self, sender_of(what)); },
-    [=](const link_probe_v1& what) { pass_on(self, sender_of(what)); },
-    [=](const forward_refused& what) { pass_on(self, sender_of(what)); },
-    [=](const forward_read& what) { pass_on(self, sender_of(what)); },
-    [=](const forward_read_reply& what) { pass_on(self, sender_of(what)); },
-    [=](const snapshot_offer& what) { pass_on(self, sender_of(what)); },
-    [=](const snapshot_request& what) { pass_on(self, sender_of(what)); },
-    [=](const snapshot_chunk& what) { pass_on(self, sender_of(what)); },
-    [=](const snapshot_end& what) { pass_on(self, sender_of(what)); },
-    [=](const forward_lease& what) { pass_on(self, sender_of(what)); },
-    [=](const forward_lease_reply& what) { pass_on(self, sender_of(what)); },
-    [=](const state_mark_v1& what) { pass_on(self, sender_of(what)); },
-    [=](const state_wanted_v1& what) { pass_on(self, sender_of(what)); },
+  auto handlers = raft::each_message<any_peer_message>::behavior<peer_session_actor>(
+    [=](const auto& what) { pass_on(self, sender_of(what)); },
     [=](const features_v1& theirs) { on_features(self, theirs); },
     [=](const hello_v1& said) { on_hello(self, said); },
     [=](const describe_v1& question) {
@@ -210,8 +184,7 @@ peer_session_actor::behavior_type session_behavior(session_pointer self,
     [=](const status_request_v1& request) { report_status<status_report_v1>(self, request); },
     [=](const status_details_v1& request) { report_status<status_details_v1>(self, request); },
     [=](const end_session&) { self->quit(); },
-    [=](const say_back& answer) { answer_back(self, answer); },
-  };
+    [=](const say_back& answer) { answer_back(self, answer); });
   return inlining::indexed(self, std::move(handlers));
 }
 

@@ -1,7 +1,9 @@
 #pragma once
 
 #include "actors/raft/core/health_monitor.hpp"
+#include "actors/raft/each_message.hpp"
 #include "messages/clock.hpp"
+#include "messages/peer_messages.hpp"
 #include "messages/type_ids.hpp"
 
 #include <caf/typed_actor.hpp>
@@ -57,16 +59,7 @@ using lease_handle = caf::typed_actor<
 
 /// The way to one other member. Messages may be lost, late or out of order, and doubled except for
 /// forwarded proposals.
-using peer_handle = caf::typed_actor<
-  caf::reacts_to<request_vote>, caf::reacts_to<request_vote_reply>, caf::reacts_to<append>,
-  caf::reacts_to<append_reply>, caf::reacts_to<lead_promise>, caf::reacts_to<timeout_now>,
-  caf::reacts_to<forward_propose>, caf::reacts_to<forward_refused>, caf::reacts_to<forward_read>,
-  caf::reacts_to<forward_read_reply>, caf::reacts_to<snapshot_offer>,
-  caf::reacts_to<snapshot_request>, caf::reacts_to<snapshot_chunk>, caf::reacts_to<snapshot_end>,
-  caf::reacts_to<forward_lease>, caf::reacts_to<forward_lease_reply>, caf::reacts_to<state_mark_v1>,
-  caf::reacts_to<state_wanted_v1>, caf::reacts_to<lag_report_v1>, caf::reacts_to<apply_progress_v1>,
-  caf::reacts_to<forward_propose_v2>, caf::reacts_to<stop_notice_v1>,
-  caf::reacts_to<link_probe_v1>>;
+using peer_handle = each_message<any_peer_message>::interface<>;
 
 /// The ways to the other members; who is missing is not reached.
 struct peer_table {

@@ -81,6 +81,22 @@ void pass_to(member_pointer self, const Handle& to) {
     forward_current(self, to);
 }
 
+void route(member_pointer self, const auto&) {
+  pass_to_role(self);
+}
+
+void route(member_pointer self, const applied& done) {
+  if (!self->state.lacks_state)
+    self->state.applied = done.upto.index;
+  pass_to_role(self);
+}
+
+void route(member_pointer self, const state_mark_v1& theirs) {
+  if (self->state.role)
+    self->send(self->state.role, theirs);
+  pass_to(self, self->state.out.comparer);
+}
+
 void pass_offer(member_pointer self, snapshot_offer& offer) {
   const auto& state = self->state;
   if (state.out.incoming_snapshots)
@@ -104,29 +120,11 @@ member_actor::behavior_type member(member_pointer self, const std::shared_ptr<re
   if (self->state.lacks_state = first->config().lacks_state; self->state.lacks_state)
     self->state.applied = {std::max<std::uint64_t>(first->applied_index().value, 1) - 1};
   self->state.detached = detached;
-  member_actor::behavior_type handlers{
+  auto handlers = each_message<role_input>::behavior<member_actor>(
+    [=](const auto& message) { route(self, message); },
     [=](const handles& out) { start_first_role(self, out); },
     [=](const peer_table& peers) { reach_by(self, peers); },
     [=](next_role& ended) { start_next_role(self, std::move(ended.change)); },
-    [=](const propose&) { pass_to_role(self); },
-    [=](const read_index_request&) { pass_to_role(self); },
-    [=](const transfer_leadership&) { pass_to_role(self); },
-    [=](const request_vote&) { pass_to_role(self); },
-    [=](const request_vote_reply&) { pass_to_role(self); },
-    [=](const append&) { pass_to_role(self); },
-    [=](const append_reply&) { pass_to_role(self); },
-    [=](const lead_promise&) { pass_to_role(self); },
-    [=](const timeout_now&) { pass_to_role(self); },
-    [=](const forward_propose&) { pass_to_role(self); },
-    [=](const forward_propose_v2&) { pass_to_role(self); },
-    [=](const forward_refused&) { pass_to_role(self); },
-    [=](const forward_read&) { pass_to_role(self); },
-    [=](const forward_read_reply&) { pass_to_role(self); },
-    [=](const lag_report_v1&) { pass_to_role(self); },
-    [=](const apply_progress_v1&) { pass_to_role(self); },
-    [=](const stop_notice_v1&) { pass_to_role(self); },
-    [=](const link_probe_v1&) { pass_to_role(self); },
-    [=](begin_stop) { pass_to_role(self); },
     [=](snapshot_offer& offer) { pass_offer(self, offer); },
     [=](const snapshot_request&) { pass_to(self, self->state.out.snapshots); },
     [=](const snapshot_chunk&) { pass_to(self, self->state.out.incoming_snapshots); },
@@ -134,29 +132,12 @@ member_actor::behavior_type member(member_pointer self, const std::shared_ptr<re
     [=](const forward_lease&) { pass_to(self, self->state.out.leases); },
     [=](const forward_lease_reply&) { pass_to(self, self->state.out.leases); },
     [=](const lease_letter& letter) { deliver(self, letter); },
-    [=](const state_mark_v1& theirs) {
-      if (self->state.role)
-        self->send(self->state.role, theirs);
-      pass_to(self, self->state.out.comparer);
-    },
     [=](const state_wanted_v1& wanted) {
       const auto& state = self->state;
       // Before that the own state would not do; it is asked for again.
       if (state.out.snapshots && state.applied > wanted.behind)
         self->send(state.out.snapshots, snapshot_wanted{wanted.from, wanted.behind + 1});
     },
-    [=](const link_lost&) { pass_to_role(self); },
-    [=](const link_found&) { pass_to_role(self); },
-    [=](const snapshot_result&) { pass_to_role(self); },
-    [=](const witness_response&) { pass_to_role(self); },
-    [=](const persisted&) { pass_to_role(self); },
-    [=](const log_read&) { pass_to_role(self); },
-    [=](const applied& done) {
-      if (!self->state.lacks_state)
-        self->state.applied = done.upto.index;
-      pass_to_role(self);
-    },
-    [=](tick) { pass_to_role(self); },
     [=](get_raft_status) -> caf::result<raft_status> {
       const auto& state = self->state;
       if (state.role)
@@ -166,8 +147,7 @@ member_actor::behavior_type member(member_pointer self, const std::shared_ptr<re
                          {},
                          state.first->commit_index(),
                          state.first->log().last().index};
-    },
-  };
+    });
   return inlining::indexed(self, std::move(handlers));
 }
 

@@ -23,43 +23,19 @@ namespace troupe::raft {
 ///     | hands back what came  |                            |
 ///     | before retire ------> | forwards ----------------> |
 ///     quits                   |                            |
-using member_actor = caf::typed_actor<
+using member_actor = each_message<role_input>::interface<
   // The node tells whom to talk to, once; the first role starts by it. What came before waits.
   caf::reacts_to<handles>,
   // The ways to the other members, at any time; replaces all known before.
   caf::reacts_to<peer_table>,
   // The role has ended with this; the next one starts.
   caf::reacts_to<next_role>,
-  // From clients, by way of the services.
-  caf::reacts_to<propose>, caf::reacts_to<read_index_request>, caf::reacts_to<transfer_leadership>,
-  // From the other members.
-  caf::reacts_to<request_vote>, caf::reacts_to<request_vote_reply>, caf::reacts_to<append>,
-  caf::reacts_to<append_reply>, caf::reacts_to<lead_promise>, caf::reacts_to<timeout_now>,
-  caf::reacts_to<forward_propose>, caf::reacts_to<forward_refused>, caf::reacts_to<forward_read>,
-  caf::reacts_to<forward_read_reply>, caf::reacts_to<lag_report_v1>,
-  caf::reacts_to<apply_progress_v1>, caf::reacts_to<forward_propose_v2>,
-  caf::reacts_to<stop_notice_v1>, caf::reacts_to<link_probe_v1>,
-  // The same, for who sends snapshots and who takes them in.
+  // From other members, for the sender and the receiver of snapshots.
   caf::reacts_to<snapshot_offer>, caf::reacts_to<snapshot_request>, caf::reacts_to<snapshot_chunk>,
-  caf::reacts_to<snapshot_end>,
+  caf::reacts_to<snapshot_end>, caf::reacts_to<state_wanted_v1>,
   // From other members, for the lease manager; and from there for other members.
   caf::reacts_to<forward_lease>, caf::reacts_to<forward_lease_reply>, caf::reacts_to<lease_letter>,
-  // From other members: for who compares states, and for who sends snapshots.
-  caf::reacts_to<state_mark_v1>, caf::reacts_to<state_wanted_v1>,
-  // From the links to the other members.
-  caf::reacts_to<link_lost>, caf::reacts_to<link_found>,
-  // From who sends snapshots.
-  caf::reacts_to<snapshot_result>,
-  // From the witness of a pair.
-  caf::reacts_to<witness_response>,
-  // From storage: everything up to this batch is on disk, and what the leader role asked for.
-  caf::reacts_to<persisted>, caf::reacts_to<log_read>,
-  // From the node.
-  caf::reacts_to<begin_stop>,
-  // From the applier.
-  caf::reacts_to<applied>,
-  // From the node's clock.
-  caf::reacts_to<tick>, caf::replies_to<get_raft_status>::with<raft_status>>;
+  caf::replies_to<get_raft_status>::with<raft_status>>;
 
 /// How one member is launched.
 struct member_config {

@@ -6,6 +6,7 @@
 #include "actors/scheduler/opt_in.hpp"
 #include "messages/ensure.hpp"
 
+#include <type_traits>
 #include <utility>
 #include <variant>
 
@@ -155,18 +156,33 @@ void step(role_pointer self, const Message& message) {
     forward_current(self, state.world->member());
 }
 
+/// Tells the reporter and the health monitor what they need of a message, and takes the step.
 template <class Message>
-void step_contact(role_pointer self, const Message& message) {
-  if (self->state.report)
-    self->state.report->on_contact(message.term);
+void receive(role_pointer self, const Message& message) {
+  auto& state = self->state;
+  if constexpr (std::is_same_v<Message, append> || std::is_same_v<Message, append_reply>) {
+    if (state.report)
+      state.report->on_contact(message.term);
+  } else if constexpr (std::is_same_v<Message, request_vote_reply>) {
+    if (state.report && !state.ended)
+      state.report->on_vote_received(message);
+  } else if constexpr (std::is_same_v<Message, link_lost> || std::is_same_v<Message, link_found>) {
+    constexpr bool is_up = std::is_same_v<Message, link_found>;
+    if (!state.ended)
+      std::visit([&](role_core& core) { core.note_link(message.peer, is_up); }, *state.core);
+  }
   step(self, message);
 }
 
-template <class Link>
-void step_link(role_pointer self, const Link& link, bool up) {
+void receive(role_pointer self, const tick& passed) {
+  // One that comes after the end is of a time that the next role has not seen.
+  if (self->state.ended)
+    return;
+  if (const auto& sample = self->state.world->store_sampler())
+    step(self, sample());
+  step(self, passed);
   if (!self->state.ended)
-    std::visit([&](role_core& core) { core.note_link(link.peer, up); }, *self->state.core);
-  step(self, link);
+    self->state.world->show(status_of(self->state), true);
 }
 
 } // namespace
@@ -186,48 +202,8 @@ role_actor::behavior_type role_behavior(role_pointer self,
     state.report->on_start({.role = state.role, .term = first.term}, launch->start.reason);
   }
   execute(state, std::move(first));
-  role_actor::behavior_type handlers{
-    [=](const request_vote& rpc) { step(self, rpc); },
-    [=](const request_vote_reply& reply) {
-      if (self->state.report && !self->state.ended)
-        self->state.report->on_vote_received(reply);
-      step(self, reply);
-    },
-    [=](const append& rpc) { step_contact(self, rpc); },
-    [=](const append_reply& reply) { step_contact(self, reply); },
-    [=](const lead_promise& promise) { step(self, promise); },
-    [=](const timeout_now& rpc) { step(self, rpc); },
-    [=](const forward_propose& request) { step(self, request); },
-    [=](const forward_propose_v2& request) { step(self, request); },
-    [=](const forward_refused& refused) { step(self, refused); },
-    [=](const forward_read& request) { step(self, request); },
-    [=](const forward_read_reply& reply) { step(self, reply); },
-    [=](const lag_report_v1& report) { step(self, report); },
-    [=](const apply_progress_v1& report) { step(self, report); },
-    [=](const state_mark_v1& theirs) { step(self, theirs); },
-    [=](const stop_notice_v1& notice) { step(self, notice); },
-    [=](const link_probe_v1& probe) { step(self, probe); },
-    [=](const begin_stop& order) { step(self, order); },
-    [=](const persisted& done) { step(self, done); },
-    [=](const applied& done) { step(self, done); },
-    // One that comes after the end is of a time that the next role has not seen.
-    [=](const tick& passed) {
-      if (self->state.ended)
-        return;
-      if (const auto& sample = self->state.world->store_sampler())
-        step(self, sample());
-      step(self, passed);
-      if (!self->state.ended)
-        self->state.world->show(status_of(self->state), true);
-    },
-    [=](const propose& request) { step(self, request); },
-    [=](const read_index_request& request) { step(self, request); },
-    [=](const transfer_leadership& request) { step(self, request); },
-    [=](const link_lost& link) { step_link(self, link, false); },
-    [=](const link_found& link) { step_link(self, link, true); },
-    [=](const snapshot_result& result) { step(self, result); },
-    [=](const witness_response& response) { step(self, response); },
-    [=](const log_read& found) { step(self, found); },
+  auto handlers = each_message<role_input>::behavior<role_actor>(
+    [=](const auto& message) { receive(self, message); },
     // Member has it already, for the roles to come.
     [=](const peer_table& peers) { self->state.world->reach_by(peers); },
     [=](get_raft_status) -> caf::result<raft_status> {
@@ -235,8 +211,7 @@ role_actor::behavior_type role_behavior(role_pointer self,
         return self->delegate(self->state.world->member(), get_raft_status{});
       return status_of(self->state);
     },
-    [=](retire) { self->quit(); },
-  };
+    [=](retire) { self->quit(); });
   return inlining::indexed(self, std::move(handlers));
 }
 

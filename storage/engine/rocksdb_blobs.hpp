@@ -15,8 +15,6 @@ namespace troupe::storage {
 struct rocksdb_database;
 
 inline constexpr std::size_t min_blob_bytes = 4096;
-/// Earlier releases cannot read blob files, and would receive them in snapshots.
-inline constexpr std::uint32_t blob_feature_level = 4;
 
 /// RocksDB checks only its table files when it opens.
 /// @throws storage_error data_damaged if a blob file is missing or has the wrong size.

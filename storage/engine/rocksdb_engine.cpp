@@ -239,8 +239,6 @@ void rocksdb_engine::write(write_batch& changes) {
 
 /// Takes a few fsyncs, so it waits for the first large value.
 void rocksdb_engine::enable_blobs() {
-  if (read_feature_level(*latest_) < blob_feature_level)
-    return;
   check(db_->db->SetOptions(db_->handle(family::data), {{"enable_blob_files", "true"}}),
         "enable blob files in " + db_->directory.string());
   db_->blobs_enabled = true;

@@ -488,8 +488,7 @@ std::vector<event> store::commit(entry_id applied) {
   state_->obsolete.append({state_->revision, state_->batch.state().revision, written.obsoleted});
   state_->revision = state_->batch.state().revision;
   state_->compacted = state_->batch.state().compacted;
-  state_->summary.on_commit(state_->batch.state(), feature_level(), written.events,
-                            written.obsoleted);
+  state_->summary.on_commit(state_->batch.state(), written.events, written.obsoleted);
   state_->journal.on_commit(written.events, written.stamps);
   return std::move(written.events);
 }

@@ -134,8 +134,7 @@ void store_summary::on_reclaimed(const storage::version_totals& removed) {
   outdated_ = true;
 }
 
-void store_summary::on_commit(const store_state& state, std::uint32_t feature_level,
-                              std::span<const event> events,
+void store_summary::on_commit(const store_state& state, std::span<const event> events,
                               const storage::version_totals& obsoleted) {
   constexpr std::uint64_t min_changed_bytes = std::uint64_t{16} << 20;
   constexpr std::uint64_t changed_per_saved_byte = 256;
@@ -149,7 +148,7 @@ void store_summary::on_commit(const store_state& state, std::uint32_t feature_le
   const bool due =
     changed_bytes_ >= std::max(min_changed_bytes, saved_bytes_ * changed_per_saved_byte)
     || (saved_revision_ > 0 && (outdated_ || saved_revision_ < state.compacted));
-  if (!due || feature_level < summary_feature_level || !counts_.keys())
+  if (!due || !counts_.keys())
     return;
   const auto record = encode(state.revision);
   saved_revision_ = state.revision;

@@ -16,8 +16,6 @@ namespace troupe::mvcc {
 
 /// In `meta`. It sorts first, so that no other record shares its large block.
 inline constexpr std::string_view summary_key = "_summary";
-/// Earlier releases would hash the record.
-inline constexpr std::uint32_t summary_feature_level = 4;
 
 /// In a restored store, the record of `meta` with the `record::Recovery` that its member proposes.
 inline constexpr std::string_view recovery_key = "_recovery";
@@ -46,8 +44,8 @@ public:
   void on_reclaimed(const storage::version_totals& removed);
 
   /// Writes a summary if one is due. For the engine's writer, once `counts` has the batch.
-  void on_commit(const store_state& state, std::uint32_t feature_level,
-                 std::span<const event> events, const storage::version_totals& obsoleted);
+  void on_commit(const store_state& state, std::span<const event> events,
+                 const storage::version_totals& obsoleted);
 
 private:
   void load(const store_state& opened);

@@ -40,7 +40,7 @@ void for_each_message(const auto& action) {
     hello_refused_v1{}, description_v1{}, forward_lease{}, forward_lease_reply{}, state_mark_v1{},
     state_wanted_v1{}, features_v1{}, status_request_v1{}, status_report_v1{}, status_details_v1{},
     lag_report_v1{}, apply_progress_v1{}, rejoin_request_v1{}, rejoin_status_v1{}, stop_notice_v1{},
-    link_probe_v1{});
+    link_probe_v1{}, torn_tail_v1{});
 }
 
 /// What CAF decodes encodes to the same message again, and `raft_codec` agrees with CAF.

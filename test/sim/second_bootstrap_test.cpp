@@ -87,7 +87,8 @@ TEST(second_bootstrap, leaves_the_last_member_of_the_first_one_untouched) {
     EXPECT_NE(run.id_of(1), first_id);
     EXPECT_EQ(run.id_of(1), run.id_of(2));
     EXPECT_EQ(run.members.node(1).data().store->revision(), 11);
-    EXPECT_EQ(run.members.node(1).data().store->feature_level(), 0U) << "n3 never joined them";
+    EXPECT_EQ(run.members.node(1).data().store->feature_level(), minimum_feature_level)
+      << "n3 never joined them";
     EXPECT_TRUE(run.put());
   }
 }

@@ -415,7 +415,6 @@ TEST(backup_restore, writes_large_values_into_blob_files) {
   storage::rocksdb_machine machine;
   const auto source = machine.open("source");
   mvcc::store store{*source};
-  store.raise_feature_level(storage::blob_feature_level);
   store.commit({{1}, {1}});
   store.begin()->put("key", std::string(storage::min_blob_bytes, 'v'), {}, false);
   store.commit({{1}, {2}});

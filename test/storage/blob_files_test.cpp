@@ -24,12 +24,6 @@ struct blob_files : testing::Test {
     return value;
   }
 
-  void set_level(std::uint32_t level) const {
-    const auto batch = store->make_batch();
-    batch->put(family::meta, feature_level_key, std::to_string(level));
-    store->write(*batch);
-  }
-
   /// Puts each letter as a key, at its own revision, and flushes.
   void put(std::string_view keys) {
     const auto batch = store->make_batch();
@@ -71,7 +65,6 @@ TEST_F(blob_files, leave_the_cache_when_they_are_deleted) {
   };
   store.reset();
   store = std::make_unique<rocksdb_engine>(machine.path("store"), rocksdb_options{});
-  set_level(blob_feature_level);
   constexpr std::int64_t versions = 200;
   put(std::string(versions, 'a'));
   const auto cold = cached_bytes();
@@ -84,20 +77,7 @@ TEST_F(blob_files, leave_the_cache_when_they_are_deleted) {
   EXPECT_TRUE(has("a", versions));
 }
 
-TEST_F(blob_files, wait_for_the_feature_level_and_then_take_older_values_too) {
-  set_level(blob_feature_level - 1);
-  put("ab");
-  compact();
-  EXPECT_TRUE(files().empty());
-  set_level(blob_feature_level);
-  put("c");
-  compact();
-  EXPECT_EQ(files().size(), 2U);
-  EXPECT_TRUE(has("a", 1) && has("b", 2) && has("c", 3));
-}
-
 TEST_F(blob_files, are_not_rewritten_and_stay_readable_below_the_floor_and_in_a_checkpoint) {
-  set_level(blob_feature_level);
   put("ac");
   put("bd");
   const auto flushed = files();
@@ -113,7 +93,6 @@ TEST_F(blob_files, are_not_rewritten_and_stay_readable_below_the_floor_and_in_a_
 }
 
 TEST_F(blob_files, are_read_once_at_the_revision_of_their_write) {
-  set_level(blob_feature_level);
   put("ab");
   store->raise_floor(1);
   rocksdb::SetPerfLevel(rocksdb::PerfLevel::kEnableTimeExceptForMutex);
@@ -125,7 +104,6 @@ TEST_F(blob_files, are_read_once_at_the_revision_of_their_write) {
 }
 
 TEST_F(blob_files, count_towards_the_size_until_their_garbage_is_collected) {
-  set_level(blob_feature_level);
   put("abcd");
   put("ab");
   const auto without_garbage = *files().rbegin();
@@ -143,7 +121,6 @@ TEST_F(blob_files, count_towards_the_size_until_their_garbage_is_collected) {
 }
 
 TEST_F(blob_files, are_not_rewritten_once_a_collection_has_ended) {
-  set_level(blob_feature_level);
   put("ab");
   put("a");
   compact();
@@ -156,7 +133,6 @@ TEST_F(blob_files, are_collected_beside_writes_and_automatic_compactions) {
   store.reset();
   store = std::make_unique<rocksdb_engine>(machine.path("store"),
                                            rocksdb_options{.write_buffer_bytes = 16 * value_bytes});
-  set_level(blob_feature_level);
   constexpr std::size_t keys = 50;
   std::map<std::string, std::int64_t> written;
   std::atomic<std::int64_t> last = 0;
@@ -182,7 +158,6 @@ TEST_F(blob_files, are_collected_beside_writes_and_automatic_compactions) {
 }
 
 TEST_F(blob_files, compression_does_not_make_the_stored_versions_look_small) {
-  set_level(blob_feature_level);
   const auto batch = store->make_batch();
   batch->put_version("a", 1, std::string(min_blob_bytes, 'x'));
   store->write(*batch);
@@ -192,7 +167,6 @@ TEST_F(blob_files, compression_does_not_make_the_stored_versions_look_small) {
 }
 
 TEST_F(blob_files, a_flipped_bit_in_a_header_key_or_value_is_corruption) {
-  set_level(blob_feature_level);
   put("a");
   const auto flip = [&](int offset) {
     std::fstream file{*files().begin(), std::ios::in | std::ios::out | std::ios::binary};
@@ -223,7 +197,6 @@ TEST_F(blob_files, a_flipped_bit_in_a_header_key_or_value_is_corruption) {
 }
 
 TEST_F(blob_files, of_many_small_flushes_are_merged) {
-  set_level(blob_feature_level);
   for (auto flushes = test::sweep(5) * test::sweep(60); flushes > 0; --flushes)
     put("a");
   EXPECT_LT(files().size(), 270U);

@@ -20,7 +20,6 @@ protected:
 
   scrub() {
     mvcc::store store{engine};
-    store.raise_feature_level(4);
     store.commit({{1}, {1}});
     std::mt19937 random{1};
     std::string value(std::size_t{1} << 20, '\0');

@@ -21,8 +21,7 @@ struct store_summary_test : testing::Test {
   }
 
   /// Leaves the keys 100 to 399, and enough obsolete bytes for a summary.
-  void fill(std::uint32_t level = summary_feature_level) const {
-    kv->raise_feature_level(level);
+  void fill() const {
     for (int key = 100; key < 400; ++key)
       kv->begin()->put(std::to_string(key), "v", {}, false);
     commit();
@@ -83,12 +82,6 @@ TEST_F(store_summary_test, remembers_obsolete_versions_until_they_are_removed) {
   EXPECT_EQ(saved_obsolete(), storage::version_totals{});
 }
 
-TEST_F(store_summary_test, waits_for_the_feature_level) {
-  fill(summary_feature_level - 1);
-  std::string record;
-  EXPECT_FALSE(engine->latest().get(storage::family::meta, summary_key, record));
-}
-
 TEST_F(store_summary_test, reads_format_1_ignores_unusable_records_and_hashes_none) {
   using namespace std::string_literals;
   fill();
@@ -137,7 +130,7 @@ TEST_F(store_summary_test, is_written_after_16_mib_of_changes_or_a_compaction_be
   const auto writes = [&](std::span<const event> events) {
     overwrite_summary("old");
     ++state.revision;
-    summary.on_commit(state, summary_feature_level, events, {});
+    summary.on_commit(state, events, {});
     std::string record;
     return engine->latest().get(storage::family::meta, summary_key, record) && record != "old";
   };
@@ -154,9 +147,11 @@ TEST_F(store_summary_test, is_written_after_16_mib_of_changes_or_a_compaction_be
 }
 
 TEST_F(store_summary_test, keeps_the_result_of_a_scan_for_obsolete_versions) {
-  fill(summary_feature_level - 1);
+  fill();
+  const auto batch = engine->make_batch();
+  batch->erase(storage::family::meta, summary_key);
+  engine->write(*batch);
   reopen();
-  kv->raise_feature_level(summary_feature_level);
   while (kv->refine_counts(100)) {
   }
   kv->compact(2);

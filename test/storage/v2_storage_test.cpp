@@ -104,7 +104,7 @@ TEST(v2_storage, results_do_not_depend_on_batches_or_restarts) {
 
 TEST(v2_storage, a_backup_restores_nodes_ttls_and_history) {
   const tree_member source;
-  source.store->raise_feature_level(v2_feature_level);
+  source.store->raise_feature_level(supported_feature_level);
   source.write("op: SET path: '/d/k' value: 'v'" + expiring(0));
   source.commit();
   const auto file = backup::take_backup(source.store->pin(), 1024);
@@ -112,7 +112,7 @@ TEST(v2_storage, a_backup_restores_nodes_ttls_and_history) {
   backup::backup_reader reader{"the file", backup::source_of(file)};
   backup::restore_state(reader, *target.engine);
   target.reopen();
-  EXPECT_EQ(target.store->feature_level(), v2_feature_level);
+  EXPECT_EQ(target.store->feature_level(), supported_feature_level);
   EXPECT_EQ(records_of(target), level_3_records());
   EXPECT_EQ(target.keys->next_expiration(), epoch);
 }

@@ -38,10 +38,19 @@ SHORT_BACKOFF = (("grpc.initial_reconnect_backoff_ms", 50), ("grpc.max_reconnect
 RECONNECT = (("grpc.min_reconnect_backoff_ms", 50), *SHORT_BACKOFF)
 
 
+def _feature_level(name):
+    header = (SOURCE_ROOT / "messages/feature_level.hpp").read_text()
+    return int(re.search(rf"{name}_feature_level = (\d+);", header)[1])
+
+
 def supported_feature_level():
     """The level that a cluster of this source tree reaches."""
-    header = (SOURCE_ROOT / "messages/feature_level.hpp").read_text()
-    return int(re.search(r"supported_feature_level = (\d+);", header)[1])
+    return _feature_level("supported")
+
+
+def minimum_feature_level():
+    """The floor, which it reaches even while members are absent."""
+    return _feature_level("minimum")
 
 
 class EtcdApi:

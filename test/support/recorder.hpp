@@ -1,5 +1,6 @@
 #pragma once
 
+#include <boost/mp11/list.hpp>
 #include <caf/actor_system.hpp>
 #include <caf/typed_actor.hpp>
 #include <caf/typed_event_based_actor.hpp>
@@ -64,5 +65,10 @@ struct recorder {
   std::shared_ptr<recording<Messages...>> seen = std::make_shared<recording<Messages...>>();
   handle actor;
 };
+
+/// A recorder of the alternatives of a variant, and of further messages.
+template <class Variant, class... Further>
+using recorder_of =
+  boost::mp11::mp_rename<boost::mp11::mp_push_back<Variant, Further...>, recorder>;
 
 } // namespace troupe::test

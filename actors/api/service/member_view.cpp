@@ -10,11 +10,6 @@ bool member_view::lacks_leader(const call_event& call) const {
          && rule.leader != rpc_leader::leaderless;
 }
 
-bool member_view::is_below_level(const call_event& call) const {
-  const auto required = limits.required_levels.find(call.method);
-  return required != limits.required_levels.end() && required->second > features.level;
-}
-
 errc member_view::check_health(const call_event& call) const {
   if (health.serving)
     return errc::none;

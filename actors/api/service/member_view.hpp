@@ -4,7 +4,7 @@
 #include "actors/api/service/service_limits.hpp"
 #include "actors/auth/authenticator.hpp"
 #include "messages/alarms.hpp"
-#include "messages/features.hpp"
+#include "messages/feature_level.hpp"
 #include "messages/health.hpp"
 #include "messages/rpc_table.hpp"
 #include "messages/service.hpp"
@@ -41,6 +41,11 @@ struct member_view {
     return raft.leader != member_id{};
   }
 
+  /// A client's write needs a leader, and a store at the floor of the feature levels.
+  bool can_propose() const {
+    return has_leader() && feature_level >= minimum_feature_level;
+  }
+
   catch_up_stage stage() const {
     if (limits.joined && !own.was_ever_announced())
       return catch_up_stage::joining;
@@ -55,8 +60,6 @@ struct member_view {
 
   /// Whether the caller requires a leader and this member knows none.
   bool lacks_leader(const call_event& call) const;
-  /// Whether the method needs a higher cluster feature level.
-  bool is_below_level(const call_event& call) const;
   /// Returns why this member cannot serve a new call of this method, or errc::none. Reads and
   /// commands are checked later, when their requests have been parsed.
   errc check_health(const call_event& call) const;
@@ -71,7 +74,7 @@ struct member_view {
   auth::authenticator callers;
   raft_status raft;
   member_health health;
-  feature_status features;
+  std::uint32_t feature_level = minimum_feature_level;
   own_member own;
   /// These three are as of the last applied entry.
   members_applied members;

@@ -62,15 +62,6 @@ bool is_cancellable(rpc_method method) {
   return rule_of(method).duration == rpc_duration::cancellable;
 }
 
-std::string explain_missing_level(const feature_status& features) {
-  return "etcdserver: the request needs a cluster feature level above "
-         + std::to_string(features.level)
-         + (features.waiting_for == member_id{}
-              ? ", which the leader has not enabled yet"
-              : ", which waits for member " + hex(features.waiting_for)
-                  + ": upgrade it, start it or remove it");
-}
-
 } // namespace
 
 service_core::service_core(service_limits limits, catch_up replay)
@@ -108,17 +99,14 @@ void service_core::route(const call_event& event, bool confirmed, service_output
     return;
   }
   const bool needs_voter = is_beyond_a_learner(event);
-  const bool needs_level = member_->is_below_level(event);
   if (!confirmed && member_->lacks_leader(event))
     hold(event, wait_reason::leader, out);
   else if (const auto refusal = member_->check_health(event); refusal != errc::none)
     out.answers.push_back(refuse_with(event.call, refusal));
-  else if (!confirmed && (needs_voter || needs_level || member_->needs_current_state(event)))
+  else if (!confirmed && (needs_voter || member_->needs_current_state(event)))
     hold(event, wait_reason::read_index, out);
   else if (needs_voter)
     out.answers.push_back(refuse_with(event.call, errc::not_supported_for_learner));
-  else if (needs_level)
-    hold(event, wait_reason::feature_level, out);
   else
     dispatch(event, confirmed, out);
 }
@@ -186,8 +174,6 @@ void service_core::hold(const call_event& event, wait_reason reason, service_out
 time_point service_core::deadline_of(const call_event& call, wait_reason reason) const {
   if (reason == wait_reason::leader)
     return leaderless_since_.value_or(member_->now) + member_->limits.leader_wait;
-  if (reason == wait_reason::feature_level)
-    return member_->now + member_->limits.leader_wait;
   return reason == wait_reason::replay && is_patient(call)
            ? time_point::max()
            : member_->now + member_->limits.request_timeout;
@@ -213,15 +199,11 @@ call_event service_core::drop_waiting(call_id call, service_output& out) {
 void service_core::give_up(call_id call, errc cause, service_output& out) {
   if (const auto reason = waiting_.reason_of(call)) {
     const auto first = drop_waiting(call, out);
-    const bool has_room = cause != errc::too_many_requests;
     const bool moves_on = (!had_leader_ && shape_of(first.method).server_stream)
                           || (member_->raft.is_cut_off && prefers_another_member(first));
     if (reason == wait_reason::leader)
       cause = moves_on ? errc::not_serving : errc::no_leader;
-    else if (has_room && reason == wait_reason::feature_level)
-      return out.answers.push_back(
-        refuse_with(call, errc::unhealthy, explain_missing_level(member_->features)));
-    else if (has_room)
+    else if (cause != errc::too_many_requests)
       cause = errc::not_serving;
   }
   out.answers.push_back(refuse_with(call, cause));
@@ -290,10 +272,8 @@ void service_core::on(const raft_status& status, time_point now, service_output&
 }
 
 void service_core::on(const feature_status& status, service_output& out) {
-  if (std::exchange(member_->features, status).level == status.level)
-    return;
-  resume(waiting_.take(wait_reason::feature_level), SIZE_MAX, out);
-  release(out);
+  member_->feature_level = status.level;
+  writes_.admit_writes(out);
 }
 
 void service_core::on(const transfer_reply& reply, service_output& out) {

@@ -9,6 +9,7 @@
 #include "actors/api/service/service_output.hpp"
 #include "actors/api/service/waiting_calls.hpp"
 #include "actors/api/service/write_submitter.hpp"
+#include "messages/features.hpp"
 
 #include <cstddef>
 #include <cstdint>

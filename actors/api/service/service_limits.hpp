@@ -10,7 +10,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <limits>
-#include <map>
 #include <string>
 
 namespace troupe::service {
@@ -46,11 +45,8 @@ struct service_limits {
   std::string out_of_service = {};
   /// Bytes of the requests in each of these queues; twice as many for those writes.
   std::size_t max_waiting_bytes = std::size_t{64} << 20;
-  /// Written into the log entry of each transaction, once the cluster feature level allows it.
+  /// Written into the log entry of each transaction.
   txn_read_limit txn_reads;
-  /// Methods whose log entries older members do not understand, with the feature level they need.
-  /// Their calls wait `leader_wait` for that level, which a new cluster reaches as it starts.
-  std::map<rpc_method, std::uint32_t> required_levels;
   /// This member was added to a running cluster, so its state was empty at first.
   bool joined = false;
   /// The state was restored, and serves no call before this member's announcement is applied: the

@@ -22,8 +22,6 @@ enum class wait_reason : std::uint8_t {
   leader,
   /// A read index, after which the member's state is at least as new as the call.
   read_index,
-  /// A higher cluster feature level.
-  feature_level,
 };
 
 /// Buffers the events of calls that cannot proceed yet, in arrival order. Each call has one reason.

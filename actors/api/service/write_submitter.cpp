@@ -4,7 +4,6 @@
 #include "actors/api/service/write_cost.hpp"
 #include "messages/command.hpp"
 #include "messages/ensure.hpp"
-#include "messages/feature_level.hpp"
 #include "messages/stamp.hpp"
 #include "storage/auth/auth_commands.hpp"
 #include "storage/requests/kv_checks.hpp"
@@ -51,13 +50,12 @@ std::size_t cost_of_write(entry_kind kind, const blob& payload) {
 
 /// If so, the store decides when it applies the request.
 bool may_pass_space_alarm(const member_view& member, const judged_request& request) {
-  return member.features.level >= quota_feature_level
-         && (request.kubernetes == kubernetes_txn::compaction
-             || (request.kubernetes == kubernetes_txn::update && member.has_space_reserve));
+  return request.kubernetes == kubernetes_txn::compaction
+         || (request.kubernetes == kubernetes_txn::update && member.has_space_reserve);
 }
 
 bool needs_stamp(const member_view& member, command_kind kind) {
-  return member.limits.records_authors && member.features.level >= stamp_feature_level
+  return member.limits.records_authors
          && (kind == command_kind::put || kind == command_kind::delete_range
              || kind == command_kind::txn || kind == command_kind::lease_revoke);
 }
@@ -94,7 +92,7 @@ errc write_submitter::propose(const call_event& call, const caller_ptr& sender, 
     return verdict;
   auto body = request.completed.empty() ? call.body.view() : std::string_view{request.completed};
   const bool limited =
-    kind == command_kind::txn && member_.features.level >= limited_txn_level
+    kind == command_kind::txn
     && (member_.limits.txn_reads.keys != 0 || member_.limits.txn_reads.bytes != 0);
   const bool named = names_caller(sender, guard);
   blob payload;
@@ -118,9 +116,8 @@ errc write_submitter::propose(const call_event& call, const caller_ptr& sender, 
 // While auth is off, the caller is named only where AuthEnable could overtake the entry and the
 // name would make a difference.
 bool write_submitter::names_caller(const caller_ptr& sender, rpc_guard guard) const {
-  return member_.auth_state->enabled
-         || (member_.features.level >= auth_feature_level
-             && (sender || (guard != rpc_guard::key_permission && guard != rpc_guard::v2_role)));
+  return member_.auth_state->enabled || sender
+         || (guard != rpc_guard::key_permission && guard != rpc_guard::v2_role);
 }
 
 void write_submitter::change_members(const call_event& call, time_point now, service_output& out) {
@@ -143,7 +140,7 @@ void write_submitter::submit(call_id call, const call_metadata* metadata, const 
     out.answers.push_back(refuse_with(call, errc::not_serving));
     return;
   }
-  const bool has_leader = member_.has_leader();
+  const bool can_propose = member_.can_propose();
   const bool is_command = write.kind == entry_kind::command;
   const bool paced =
     is_command
@@ -162,10 +159,10 @@ void write_submitter::submit(call_id call, const call_metadata* metadata, const 
                      .cost = cost,
                      .overdue_at = now + ((until - now) * 3 / 4),
                      .client_deadline = client_deadline};
-  if (has_leader && !is_paused_ && (!paced || writes_.is_open()))
+  if (can_propose && !is_paused_ && (!paced || writes_.is_open()))
     return send_write(std::move(next), out);
   writes_.add(flow_of(call, metadata, sender), std::move(next));
-  if (has_leader)
+  if (can_propose)
     writes_.trim(member_.limits.max_waiting_reads, 2 * member_.limits.max_waiting_bytes, now);
   else
     writes_.trim(member_.limits.max_parked_writes, member_.limits.max_waiting_bytes, now);
@@ -177,15 +174,13 @@ void write_submitter::submit(blob command, service_output& out) {
 
 void write_submitter::emit(entry_kind kind, blob payload, service_output& out) {
   out.to_propose.push_back({++counter_, kind, std::move(payload)});
-  if (member_.features.level >= handover_feature_level)
-    out.bound_term = member_.raft.term;
+  out.bound_term = member_.raft.term;
 }
 
 void write_submitter::send_write(pending_write next, service_output& out) {
   emit(next.caller.kind, next.caller.payload, out);
   next.caller.counter = counter_;
   next.caller.term = member_.raft.term;
-  next.caller.is_bound = out.bound_term != term_t{};
   // A write that has waited long must not end with an unknown outcome for that reason. And the
   // applier needs deadlines in order, so a write that was overtaken gets more time.
   next.caller.deadline = write_deadline_ = std::max(
@@ -230,7 +225,7 @@ void write_submitter::on_new_leader(service_output& out) {
 }
 
 void write_submitter::admit_writes(service_output& out) {
-  if (!member_.has_leader() || is_paused_)
+  if (!member_.can_propose() || is_paused_)
     return;
   while (auto next = writes_.take(member_.now)) {
     if (canceled_.contains(next->caller.call))
@@ -243,7 +238,7 @@ void write_submitter::admit_writes(service_output& out) {
 void write_submitter::expire_writes(time_point now, service_output& out) {
   canceled_.on_tick(now, member_.limits.request_timeout);
   is_paused_ = false;
-  if (member_.has_leader()) {
+  if (member_.can_propose()) {
     writes_.drop_overdue(now);
     admit_writes(out);
   } else {

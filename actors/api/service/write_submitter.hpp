@@ -39,6 +39,8 @@ public:
   void cancel(call_id call) {
     canceled_.add(call);
   }
+  /// Proposes the queued writes that fit into the window.
+  void admit_writes(service_output& out);
   void expire_writes(time_point now, service_output& out);
   /// Call it when the member's health has changed.
   void on_health(service_output& out);
@@ -49,8 +51,6 @@ private:
   void send_write(pending_write next, service_output& out);
   /// Numbers a proposal and adds it to `out`.
   void emit(entry_kind kind, blob payload, service_output& out);
-  /// Proposes the queued writes that fit into the window.
-  void admit_writes(service_output& out);
   /// Returns whether the log entry of a client's command must name its caller.
   bool names_caller(const caller_ptr& sender, rpc_guard guard) const;
 

@@ -17,7 +17,6 @@
 #include "actors/scheduler/thread_owner.hpp"
 #include "actors/watch/history/history.hpp"
 #include "actors/watch/hub/watch_hub.hpp"
-#include "messages/feature_level.hpp"
 #include "messages/version.hpp"
 #include "storage/engine/rocksdb_engine.hpp"
 
@@ -120,10 +119,7 @@ lease::lease_manager_actor spawn_leases(caf::actor_system& system, const node_co
     lease::lease_identity{data.identity.cluster, data.identity.member, data.hard.boot},
     lease_limits_of(config), std::move(peers), *data.store, std::move(time));
   host->calls.check_callers(core.auth);
-  if (config.record_authors != author_recording::off)
-    host->stamps_expiries = [meter] {
-      return meter->apply.feature_level.value() >= stamp_feature_level;
-    };
+  host->stamps_expiries = config.record_authors != author_recording::off;
   return system.spawn(lease::lease_manager_behavior, host);
 }
 

@@ -7,7 +7,6 @@
 #include "actors/raft/core/apply_pacer.hpp"
 #include "messages/bootstrap_record.hpp"
 #include "messages/command.hpp"
-#include "messages/feature_level.hpp"
 #include "messages/proto/record.pb.h"
 #include "messages/rpc_table.hpp"
 #include "messages/version.hpp"
@@ -216,13 +215,6 @@ service::service_core service_core_of(const node_config& config, const opened_da
   limits.tokens = {.jwt = std::move(jwt), .idle_lifetime = config.auth_token_ttl};
   limits.bcrypt_cost = config.bcrypt_cost;
   limits.password_workers = std::max(config.threads.password_workers, 1U);
-  // A login needs no level: it fails while auth is off.
-  for (const auto& rule : rpc_table())
-    if (rule.path == rpc_path::auth && rule.method != rpc_method::auth_authenticate)
-      limits.required_levels[rule.method] = auth_feature_level;
-  limits.required_levels[rpc_method::v2_write] = v2_feature_level;
-  limits.required_levels[rpc_method::members_set_leader_priority] = topology_feature_level;
-  limits.required_levels[rpc_method::keys_set_quota] = quota_feature_level;
   limits.records_authors = config.record_authors != author_recording::off;
   limits.records_addresses = config.record_authors == author_recording::on;
   limits.max_txn_ops = config.max_txn_ops;

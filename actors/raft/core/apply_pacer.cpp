@@ -71,7 +71,7 @@ void apply_pacer::measure(store& reporting, std::int64_t cost, duration busy) co
   reporting.window = static_cast<std::int64_t>(std::clamp(fits, min_window, most));
 }
 
-void apply_pacer::update(const electorate& voters, bool followers_report, bool has_slow_log) {
+void apply_pacer::update(const electorate& voters, bool has_slow_log) {
   const auto before =
     std::exchange(voters_, std::max(voters.incoming.size(), voters.outgoing.size()));
   // The shares of a follower that joins a lone leader count from the present limit.
@@ -81,8 +81,7 @@ void apply_pacer::update(const electorate& voters, bool followers_report, bool h
   quorum_limit_ = reached_by_quorum(voters, [&](member_id id) {
     // A quarantined member skips its entries.
     const auto& each = store_of(id);
-    return followers_report && !each.quarantined ? each.granted
-                                                 : std::numeric_limits<std::int64_t>::max();
+    return each.quarantined ? std::numeric_limits<std::int64_t>::max() : each.granted;
   });
   limit_ = std::min(quorum_limit_, store_of(self_).granted);
   quorum_applied_ = reached_by_quorum(voters, [&](member_id id) {

@@ -33,9 +33,8 @@ public:
   void on_progress(const apply_progress_v1& report, duration response_time = {});
 
   /// Recomputes the limit. Call it after `on_progress` and at each tick.
-  /// @param followers_report false: only the leader's store counts.
   /// @param has_slow_log entries wait for fsyncs rather than for a store, so more may share each.
-  void update(const electorate& voters, bool followers_report, bool has_slow_log = false);
+  void update(const electorate& voters, bool has_slow_log = false);
 
   bool has_room() const {
     return total_ < limit_;

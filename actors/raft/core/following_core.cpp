@@ -1,7 +1,6 @@
 #include "actors/raft/core/following_core.hpp"
 
 #include "actors/raft/core/term_rules.hpp"
-#include "messages/feature_level.hpp"
 #include "messages/outdated.hpp"
 
 #include <algorithm>
@@ -278,12 +277,8 @@ output following_core::on(const begin_stop& order) {
 }
 
 void following_core::announce_stop(output& step) {
-  if (!state_.is_stopping() || state_.leader() == member_id{})
-    return;
-  if (state_.store().feature_level >= handover_feature_level)
+  if (state_.is_stopping() && state_.leader() != member_id{})
     step.to_send_now.push_back({state_.leader(), stop_notice_v1{state_.id(), true}});
-  else
-    state_.set_stop(stop_phase::confirmed);
 }
 
 void following_core::lose_leader(output& step) {

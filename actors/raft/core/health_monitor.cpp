@@ -72,8 +72,7 @@ std::optional<lag_report_v1> health_monitor::on_tick(health_sample sample) {
   if (!improves || now_ - verdict_confirmed_at_ >= recovered_after * unit_)
     verdict_ = next;
 
-  if (std::max({log_.lag(), apply_.lag(), behind_.lag()}) < notable_lag_ || now_ < next_report_
-      || sample_.store.feature_level < lag_report_level)
+  if (std::max({log_.lag(), apply_.lag(), behind_.lag()}) < notable_lag_ || now_ < next_report_)
     return std::nullopt;
   next_report_ = now_ + election_timeout_ / 4;
   faster_peer_applied_ = std::min(sample_.applied + 1, sample_.commit);
@@ -114,8 +113,7 @@ void health_monitor::on_append(member_id leader, log_index confirmed, bool uncon
   const bool progressed = std::exchange(confirmed_, confirmed) != confirmed;
   // Responses that wait for this member's own fsync say nothing about the link. Late ones are no
   // fault while the quorum needs this member's store.
-  const bool is_needed =
-    sample_.store.feature_level >= apply_progress_level && confirmed >= quorum_applied_;
+  const bool is_needed = confirmed >= quorum_applied_;
   const bool blocked =
     (unconfirmed && !is_needed && log_.lag() < notable_lag_) || links_down_.contains(leader);
   if (progressed || !blocked)

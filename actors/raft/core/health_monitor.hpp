@@ -12,7 +12,7 @@
 
 namespace troupe::raft {
 
-/// What the health monitor needs from outside Raft, at each tick.
+/// What Raft needs from the store, at each tick.
 struct store_sample {
   std::uint32_t feature_level = 0;
   /// The store's flushes so far.

@@ -3,7 +3,6 @@
 #include "actors/raft/core/invariants.hpp"
 #include "actors/raft/core/term_rules.hpp"
 #include "messages/ensure.hpp"
-#include "messages/feature_level.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -159,8 +158,7 @@ void leader_core::measure_followers() {
 
 bool leader_core::is_responsive(const progress& follower) const {
   return follower.has_answered && was_heard(follower) && !follower.is_disconnected
-         && (follower.store_lag.stalled_for() < state_.config().time_unit_ticks()
-             || state_.store().feature_level < apply_progress_level);
+         && follower.store_lag.stalled_for() < state_.config().time_unit_ticks();
 }
 
 bool leader_core::keeps_up(const progress& follower) const {
@@ -177,14 +175,6 @@ bool leader_core::hears_quorum() const {
 }
 
 bool leader_core::quorum_waits_for_logs() const {
-  // A new cluster starts below the level at which followers report their fsyncs.
-  if (const auto& config = state_.config(); state_.store().feature_level < lag_report_level) {
-    const auto patience = config.election_timeout_ticks + state_.election_delay()
-                          + (state_.health().fsync_allowance() / config.tick_length);
-    return !hears_quorum() && is_quorum(state_.voters(), [&](member_id id) {
-      return id == self_ || std::cmp_less(now_ - followers_.at(id).heard_at, patience);
-    });
-  }
   const auto waits = [&](member_id id) { return state_.health().waits_for_log(id); };
   const auto follows = [&](member_id id) {
     const auto found = followers_.find(id);
@@ -208,9 +198,7 @@ output leader_core::on(const witness_response& response) {
   output step;
   auto& witness = state_.witness();
   witness.on(response, state_.log().last().index);
-  if (const auto level = state_.store().feature_level;
-      level >= topology_feature_level && witness.needs_epoch(level >= bound_witness_feature_level)
-      && may_change() && keeps_up(followers_.at(witness.peer()))) {
+  if (witness.needs_epoch() && may_change() && keeps_up(followers_.at(witness.peer()))) {
     auto next = state_.membership().what;
     next.witness_epoch = {state_.term(), state_.log().last().index + 1};
     amend_configuration(next, step);
@@ -227,7 +215,7 @@ void leader_core::update_witness(output& step) {
   const auto epoch = state_.membership().what.witness_epoch;
   const auto commit = state_.durable_commit();
   if (epoch.index <= (epoch == lone_epoch_ ? state_.durable_index() : commit))
-    witness.create_record(commit, state_.store().feature_level >= bound_witness_feature_level);
+    witness.create_record(commit);
   const auto& peer = followers_.at(witness.peer());
   const bool peer_leaves = now_ < peer.stopping_until && !state_.is_stopping();
   // If nothing was written since the peer stopped, either member may start first.

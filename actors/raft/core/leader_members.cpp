@@ -3,7 +3,6 @@
 #include "actors/raft/core/config_change.hpp"
 #include "actors/raft/core/leader_core.hpp"
 #include "messages/bootstrap_record.hpp"
-#include "messages/feature_level.hpp"
 
 #include <algorithm>
 #include <utility>
@@ -116,8 +115,7 @@ errc leader_core::begin_change(const configuration_change& change, const entry_o
   // The record then exists before the new voter is needed, which may fail at any moment.
   const bool starts_epoch = state_.config().has_witness && !state_.membership().what.has_witness()
                             && state_.is_only_voter() && !next.is_joint()
-                            && next.voters().size() == 2
-                            && state_.store().feature_level >= topology_feature_level;
+                            && next.voters().size() == 2;
   if (starts_epoch)
     lone_epoch_ = next.witness_epoch = {state_.term(), last + 1};
   append_to_log(entry_kind::configuration,

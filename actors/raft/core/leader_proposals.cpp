@@ -173,8 +173,7 @@ void leader_core::update_pace() {
     for (const auto& [id, member] : state_.membership().what.members)
       if (member.awaits_vote && id != self_ && advances(followers_.at(id)))
         voters = &(with_second = {{std::min(self_, id), std::max(self_, id)}, {}});
-  pacer_.update(*voters, state_.store().feature_level >= apply_progress_level,
-                state_.health().status().has_slow_log);
+  pacer_.update(*voters, state_.health().status().has_slow_log);
   state_.health().on_quorum_applied(pacer_.quorum_applied());
   // With the witness, the peer could continue without this member's store. That also counts while
   // the witness is unavailable: a comparison that begins late takes a hang for a large request.
@@ -183,8 +182,6 @@ void leader_core::update_pace() {
 }
 
 void leader_core::request_progress(output& step) {
-  if (state_.store().feature_level < apply_progress_level)
-    return;
   const auto interval = std::max(state_.config().election_timeout_ticks / 4, 1U);
   for (auto& [id, follower] : followers_) {
     const auto known = pacer_.applied_by(id);

@@ -1,7 +1,6 @@
 #include "actors/raft/core/leadership_transfer.hpp"
 
 #include "actors/raft/core/config_change.hpp"
-#include "messages/feature_level.hpp"
 
 #include <algorithm>
 #include <tuple>
@@ -28,8 +27,6 @@ bool is_connected(const leader_view& leader, const progress& follower) {
 /// Whether `id` reaches every voter that the leader reaches. Probes the links that are in doubt.
 bool reaches_voters(const leader_view& leader, member_id id, output& step) {
   const auto& state = leader.state;
-  if (state.store().feature_level < handover_feature_level)
-    return true;
   const auto& proofs = leader.followers.at(id).reaches_until;
   bool result = true;
   for (const auto& [other, follower] : leader.followers) {

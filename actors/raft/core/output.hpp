@@ -1,7 +1,7 @@
 #pragma once
 
 #include "actors/raft/core/replica.hpp"
-#include "messages/raft.hpp"
+#include "messages/peer_messages.hpp"
 
 #include <cstddef>
 #include <cstdint>
@@ -10,15 +10,11 @@
 #include <optional>
 #include <string_view>
 #include <utility>
-#include <variant>
 #include <vector>
 
 namespace troupe::raft {
 
-using peer_message =
-  std::variant<request_vote, request_vote_reply, append, append_reply, lead_promise, timeout_now,
-               forward_propose, forward_refused, forward_read, forward_read_reply, lag_report_v1,
-               apply_progress_v1, forward_propose_v2, stop_notice_v1, link_probe_v1>;
+using peer_message = raft_message;
 
 /// One message for another member. May be lost on its way; Raft repeats.
 struct envelope {

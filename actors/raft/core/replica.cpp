@@ -4,7 +4,6 @@
 #include "actors/raft/core/invariants.hpp"
 #include "actors/raft/core/output.hpp"
 #include "messages/ensure.hpp"
-#include "messages/feature_level.hpp"
 
 #include <algorithm>
 #include <limits>
@@ -112,8 +111,7 @@ bool replica::campaigns_alone(unsigned waited) {
 std::optional<propose> replica::priority_announcement() {
   const auto own = membership().what.members.find(config_.id);
   if (own == membership().what.members.end()
-      || own->second.announced_priority == config_.leader_priority
-      || store_.feature_level < topology_feature_level || leader_ == member_id{}
+      || own->second.announced_priority == config_.leader_priority || leader_ == member_id{}
       || unannounced_ticks_++ % config_.election_timeout_ticks != 0)
     return std::nullopt;
   const configuration_step step{.kind = configuration_step::what::announce_priority,

@@ -1,9 +1,8 @@
 #include "actors/raft/core/role_core.hpp"
 
 #include "actors/raft/core/term_rules.hpp"
+#include "messages/feature_level.hpp"
 
-#include <algorithm>
-#include <iterator>
 #include <utility>
 
 namespace troupe::raft {
@@ -91,6 +90,11 @@ output role_core::on(const link_probe_v1& probe) {
   return finish(std::move(step));
 }
 
+output role_core::on(const torn_tail_v1& torn) {
+  state_.tail().on(torn);
+  return finish({});
+}
+
 output role_core::on(const link_lost&) {
   return finish({});
 }
@@ -137,7 +141,11 @@ output role_core::on(const store_sample& store) {
       && state_.tail().on_leaderless_tick(state_.id(), state_.membership().voters,
                                           witness.is_holder(),
                                           state_.config().election_timeout_ticks))
-    std::ranges::move(ask_for_votes(state_, true, true), std::back_inserter(step.to_send_now));
+    for (auto& announcement : ask_for_votes(state_, true, true)) {
+      if (store.feature_level >= torn_tail_feature_level)
+        announcement.message = torn_tail_v1{state_.id(), state_.log().last()};
+      step.to_send_now.push_back(std::move(announcement));
+    }
   if (const auto now = health.status(); now != before)
     step.health = now;
   return finish(std::move(step));

@@ -35,6 +35,7 @@ public:
   output on(const begin_stop& order);
   output on(const stop_notice_v1& notice);
   output on(const link_probe_v1& probe);
+  output on(const torn_tail_v1& torn);
   output on(const link_lost& link);
   output on(const snapshot_result& result);
   output on(const log_read& found);

@@ -2,13 +2,13 @@
 
 namespace troupe::raft {
 
-void tail_guard::on(const request_vote& rpc) {
-  if (rpc.last >= last_) {
-    shorter_.erase(rpc.candidate);
+void tail_guard::note_log(member_id peer, entry_id end, bool is_torn) {
+  if (end >= last_) {
+    shorter_.erase(peer);
     return;
   }
-  auto& known = shorter_[rpc.candidate];
-  known = {rpc.last, now_, known.is_torn || (rpc.pre && rpc.transfer)};
+  auto& known = shorter_[peer];
+  known = {end, now_, known.is_torn || is_torn};
 }
 
 bool tail_guard::on_leaderless_tick(member_id self, const electorate& voters,

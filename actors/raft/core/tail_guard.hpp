@@ -35,11 +35,18 @@ public:
     return std::max(log_end, required_);
   }
 
-  /// Notes where a candidate's log ends, and whether it announces a torn tail.
-  void on(const request_vote& rpc);
+  /// Notes where a candidate's log ends. Below `torn_tail_feature_level`, a pre-vote request with
+  /// `transfer` set announces a torn tail.
+  void on(const request_vote& rpc) {
+    note_log(rpc.candidate, rpc.last, rpc.pre && rpc.transfer);
+  }
+
+  void on(const torn_tail_v1& torn) {
+    note_log(torn.from, torn.last, true);
+  }
 
   /// Call once per tick while the log ends before `last` and no leader is known. Returns whether to
-  /// announce a torn tail now: with a pre-vote request that has `transfer` set.
+  /// announce a torn tail now.
   bool on_leaderless_tick(member_id self, const electorate& voters, bool holds_witness_lock,
                           unsigned election_timeout_ticks);
 
@@ -49,6 +56,8 @@ private:
     std::uint64_t seen_at = 0;
     bool is_torn = false;
   };
+
+  void note_log(member_id peer, entry_id end, bool is_torn);
 
   entry_id last_;
   entry_id required_;

@@ -213,8 +213,8 @@ void witness_lock::write_holder(member_id holder, log_index commit) {
   send({.expected = seen_, .next = next});
 }
 
-bool witness_lock::needs_epoch(bool binds) const {
-  const bool is_unbound = binds && state() == witness_state::ready && !seen_.is_bound();
+bool witness_lock::needs_epoch() const {
+  const bool is_unbound = state() == witness_state::ready && !seen_.is_bound();
   return peer_ != member_id{} && (is_replaceable() || is_unbound) && !may_create_ && !is_writing()
          && now_ >= next_epoch_at_;
 }
@@ -225,19 +225,17 @@ void witness_lock::on_epoch_started() {
   next_epoch_at_ = now_ + (timeout_ << std::min(failed_epochs_++, max_doublings));
 }
 
-void witness_lock::create_record(log_index commit, bool binds) {
+void witness_lock::create_record(log_index commit) {
   if (!is_replaceable() || !may_create_ || is_writing())
     return;
   // The create revision is known only once the key exists.
-  if (binds && !found_)
+  if (!found_)
     return write_void();
   may_create_ = false;
   auto first = initial_;
-  if (binds) {
-    first.generation = key_version_ + 1;
-    first.created = key_created_;
-    first.commit = commit;
-  }
+  first.generation = key_version_ + 1;
+  first.created = key_created_;
+  first.commit = commit;
   send({.expected = found_, .next = first});
 }
 

@@ -98,9 +98,9 @@ public:
   /// Never uses a record of this or an earlier epoch again, and voids one that it finds.
   void abandon(entry_id epoch);
 
-  /// Whether the leader should start a new epoch, because the record is missing or outdated.
-  /// @param binds the feature level allows bound records. An unbound one is then replaced too.
-  bool needs_epoch(bool binds) const;
+  /// Whether the leader should start a new epoch, because the record is missing, outdated or
+  /// unbound.
+  bool needs_epoch() const;
 
   /// This member has appended the entry that starts the configured epoch.
   void on_epoch_started();
@@ -108,7 +108,7 @@ public:
   /// Creates the record of an epoch that this member started. A second attempt could free a lock
   /// that was lost meanwhile, so there is only one. @pre The epoch's entry is on the disks of all
   /// earlier voters.
-  void create_record(log_index commit, bool binds);
+  void create_record(log_index commit);
 
   /// Returns null if there is no news.
   std::unique_ptr<witness_output> take_output() {

@@ -185,7 +185,7 @@ bool cluster::refuses(sim_node& node, member_id sender) {
   if (ways_.heeds_removed())
     return false;
   auto* peers = node.peers();
-  return peers && peers->rules->judge(hello_of(node, sender), {}) == hello_refusal::removed;
+  return peers && peers->rules->judge(hello_of(node, sender), {}, {}) == hello_refusal::removed;
 }
 
 void cluster::tell_removed(node_number number) {

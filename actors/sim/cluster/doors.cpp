@@ -12,26 +12,15 @@ namespace {
 
 using peer::peer_link_actor;
 
-template <class... Raft_messages, class... Snapshot_messages, class... Lease_messages>
-peer_link_actor::behavior_type
-pass_on(peer_link_actor::pointer self, const std::function<void(letter)>& send,
-        const std::variant<Raft_messages...>*, const std::variant<Snapshot_messages...>*,
-        const std::variant<Lease_messages...>*) {
-  return {[=](const Raft_messages& x) { send(raft::peer_message{x}); }...,
-          [=](const Snapshot_messages& x) { send(snapshot_message{x}); }...,
-          [=](const Lease_messages& x) { send(lease_message{x}); }...,
-          // Nobody shakes hands here: who may take part is asked where a letter arrives.
-          [](const tick&) {}, [](const hello_v1&) {}, [](const hello_refused_v1&) {},
-          [](const features_v1&) {}, [](const pong_v1&) {}, [](const status_request_v1&) {},
-          [](const status_report_v1&) {}, [](const status_details_v1&) {}, [](const link_found&) {},
-          [=](const peer::end_peers&) { self->quit(); }};
-}
-
 peer_link_actor::behavior_type link(peer_link_actor::pointer self,
                                     const std::function<void(letter)>& send) {
-  return pass_on(self, send, static_cast<const raft::peer_message*>(nullptr),
-                 static_cast<const snapshot_message*>(nullptr),
-                 static_cast<const lease_message*>(nullptr));
+  return raft::each_message<any_peer_message>::behavior<peer_link_actor>(
+    [=](const auto& message) { send(message); },
+    // Nobody shakes hands here: who may take part is asked where a letter arrives.
+    [](const tick&) {}, [](const hello_v1&) {}, [](const hello_refused_v1&) {},
+    [](const features_v1&) {}, [](const pong_v1&) {}, [](const status_request_v1&) {},
+    [](const status_report_v1&) {}, [](const status_details_v1&) {}, [](const link_found&) {},
+    [=](const peer::end_peers&) { self->quit(); });
 }
 
 peer_link_actor spawn_link(caf::actor_system& system, member_id to, const letter_sink& send) {

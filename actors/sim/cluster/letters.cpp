@@ -56,6 +56,7 @@ std::string text_of(const raft::peer_message& message) {
                            x.what.boot.value, x.what.proposals.size());
       },
       [](const link_probe_v1& x) { return fmt::format("link_probe hop={}", x.hop); },
+      [](const torn_tail_v1& x) { return fmt::format("torn_tail last={}", show(x.last)); },
       [](const stop_notice_v1& x) {
         return std::string{x.is_request ? "stop_notice" : "stop_notice_reply"};
       },

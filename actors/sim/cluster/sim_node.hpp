@@ -118,11 +118,6 @@ public:
     return state_of(peers_);
   }
 
-  /// As applied here. @pre it is up.
-  std::int64_t feature_level() const {
-    return counters_->apply.feature_level.value();
-  }
-
   /// What its last start found.
   const raft::recovered_state& found() const {
     return found_;

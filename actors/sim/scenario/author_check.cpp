@@ -1,15 +1,13 @@
 #include "actors/sim/scenario/author_check.hpp"
 
-#include "messages/feature_level.hpp"
 #include "storage/mvcc/record.hpp"
 
 #include <fmt/format.h>
 
 namespace troupe::sim {
 
-void author_check::on_put(const std::string& value, node_number to, const call_metadata& sender) {
-  by_value_[value] = {sender.common_name, sender.remote,
-                      cluster_.node(to).feature_level() >= stamp_feature_level};
+void author_check::on_put(const std::string& value, const call_metadata& sender) {
+  by_value_[value] = {sender.common_name, sender.remote};
 }
 
 void author_check::judge() {
@@ -28,10 +26,10 @@ void author_check::judge_version(node_number node, std::string_view record) {
   const auto put = by_value_.find(record.substr(mvcc::decode_head(record, head)));
   if (put == by_value_.end())
     return;
-  const auto& [name, address, needs_stamp] = put->second;
+  const auto& [name, address] = put->second;
   const auto found = decode_stamp(mvcc::stamp_of_version(record));
-  if (found ? found->name != name || found->address != address || found->why != stamp::cause::write
-            : needs_stamp)
+  if (!found || found->name != name || found->address != address
+      || found->why != stamp::cause::write)
     cluster_.report(fmt::format("n{} has the author '{}' for the put of {} by '{}@{}'", node,
                                 found ? found->name + "@" + found->address : "unknown", put->first,
                                 name, address));

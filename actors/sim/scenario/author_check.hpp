@@ -14,7 +14,7 @@ public:
   explicit author_check(cluster& of) : cluster_{of} {}
 
   /// A put is about to be sent to a node that runs.
-  void on_put(const std::string& value, node_number to, const call_metadata& sender);
+  void on_put(const std::string& value, const call_metadata& sender);
 
   /// Reads all versions of all members that run.
   void judge();
@@ -23,8 +23,6 @@ private:
   struct expected {
     std::string name;
     std::string address;
-    /// The member had reached the feature level.
-    bool needs_stamp = false;
   };
 
   void judge_version(node_number node, std::string_view record);

@@ -230,7 +230,7 @@ void clients::send(client& who, rpc_method method, std::string body, const std::
   if (plan_.authors != nullptr && who.call && cluster_.node(who.node).is_up())
     for (const auto& each : who.call->call.success)
       if (each.kind == kind::put)
-        plan_.authors->on_put(each.value, who.node, *metadata);
+        plan_.authors->on_put(each.value, *metadata);
   call_batch calls;
   auto add = [&](call_event::what kind, blob bytes) {
     calls.events.push_back({kind, id, method, std::move(bytes), metadata});

@@ -57,10 +57,6 @@ sim_time liveness_check::connected_for(node_number member) const {
 }
 
 std::vector<liveness_check::majority> liveness_check::healthy_majorities() {
-  // Below this level a leader cannot compare itself with its followers.
-  if (const auto leader = cluster_.leader();
-      leader != 0 && cluster_.node(leader).feature_level() < apply_progress_level)
-    return {};
   if (cluster_.is_spoiled_pair() && cluster_.has_corrupt_alarm())
     return {};
   std::vector<majority> groups{{}};

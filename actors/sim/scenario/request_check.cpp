@@ -1,7 +1,5 @@
 #include "actors/sim/scenario/request_check.hpp"
 
-#include "messages/feature_level.hpp"
-
 #include <algorithm>
 #include <chrono>
 #include <fmt/format.h>
@@ -29,9 +27,7 @@ request_check::request_check(cluster& members, std::function<sim_time(node_numbe
 
 std::string request_check::begin(call_id call, node_number to) {
   open_[call] = requests_.size();
-  requests_.push_back({.node = to,
-                       .begun_at = cluster_.now(),
-                       .is_promised = cluster_.node(to).feature_level() >= handover_feature_level});
+  requests_.push_back({.node = to, .begun_at = cluster_.now()});
   return fmt::format("{}{:0{}}", request_tag, open_[call], request_digits);
 }
 
@@ -40,8 +36,7 @@ void request_check::run_until(sim_time end) {
     return;
   for (const auto& [call, number] : open_)
     if (const auto& each = requests_[number];
-        each.is_promised
-        && std::min(cluster_.now() - each.begun_at, connected_for_(each.node)) > request_bound)
+        std::min(cluster_.now() - each.begun_at, connected_for_(each.node)) > request_bound)
       report(number, "stays open, although its member reaches the leader and a quorum");
   cluster_.stage().after(std::chrono::milliseconds{100}, [this, end] { run_until(end); });
 }
@@ -60,8 +55,7 @@ void request_check::answered(node_number, const rpc_answers& answers) {
       report(number, "is committed, and refused as not applied");
     const bool blames_leader = error == errc::leader_changed || error == errc::not_leader
                                || error == errc::timeout_leader_failure;
-    if (each.is_promised
-        && (blames_leader || (each.is_refused && connected_for_(each.node) > request_bound)))
+    if (blames_leader || (each.is_refused && connected_for_(each.node) > request_bound))
       report(number, "fails: " + to_string(error));
   }
 }

@@ -42,8 +42,6 @@ private:
   struct request {
     node_number node = 0;
     sim_time begun_at{0};
-    /// Its member was at the feature level that repeats lost writes.
-    bool is_promised = false;
     bool is_committed = false;
     bool is_refused = false;
   };

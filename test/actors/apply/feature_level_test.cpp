@@ -15,6 +15,7 @@ using namespace std::chrono_literals;
 using testing::HasSubstr;
 
 constexpr features_v1 upgraded{supported_feature_level, {}};
+constexpr features_v1 previous{minimum_feature_level, {}};
 constexpr raft_status leading{.role = raft_role::leader, .term = {2}, .leader = {1}};
 
 struct feature_tracker_test : testing::Test {
@@ -32,22 +33,36 @@ struct feature_tracker_test : testing::Test {
 };
 
 TEST_F(feature_tracker_test, waits_for_every_member_including_learners) {
-  tracker.on_applied({{2}, {2}}, 0);
+  tracker.on_applied({{2}, {2}}, minimum_feature_level);
   tracker.on(peer_features{{{{2}, upgraded}}});
   EXPECT_EQ(tracker.status().waiting_for, member_id{3}) << "not connected";
-  announce({}, upgraded);
+  EXPECT_FALSE(tracker.proposal(leading, {}));
+  announce(previous, upgraded);
   EXPECT_EQ(tracker.status().waiting_for, member_id{2}) << "older release";
   EXPECT_FALSE(tracker.proposal(leading, {}));
   announce(upgraded, upgraded);
   EXPECT_EQ(tracker.proposal(leading, {}), encode_raise_feature_level(supported_feature_level));
 }
 
-TEST_F(feature_tracker_test, a_mixed_cluster_reaches_the_highest_common_level) {
+TEST_F(feature_tracker_test, a_leader_reaches_the_floor_without_the_absent_members) {
   tracker.on_applied({{2}, {2}}, 0);
-  announce({3}, upgraded);
-  EXPECT_EQ(tracker.proposal(leading, {}), encode_raise_feature_level(3));
-  tracker.on_applied({{2}, {3}}, 3);
-  EXPECT_FALSE(tracker.proposal(leading, time_point{1h}));
+  EXPECT_EQ(tracker.proposal(leading, {}), encode_raise_feature_level(minimum_feature_level));
+  announce(upgraded, upgraded);
+  EXPECT_EQ(tracker.proposal(leading, {}), encode_raise_feature_level(supported_feature_level));
+}
+
+TEST_F(feature_tracker_test, a_follower_of_the_previous_release_proposes_the_floor_with_a_quorum) {
+  constexpr raft_status following{.role = raft_role::follower, .term = {2}, .leader = {2}};
+  configuration five;
+  five.members = {{{1}, {}}, {{2}, {}}, {{3}, {}}, {{4}, {}}, {{5}, {}}};
+  tracker.on(five);
+  tracker.on_applied({{2}, {2}}, 0);
+  tracker.on(peer_features{{{{2}, previous}}});
+  EXPECT_FALSE(tracker.proposal(following, {})) << "the other three may be too old";
+  announce(previous, previous);
+  EXPECT_EQ(tracker.proposal(following, {}), encode_raise_feature_level(minimum_feature_level));
+  tracker.on_applied({{2}, {3}}, minimum_feature_level);
+  EXPECT_FALSE(tracker.proposal(following, time_point{1h}));
 }
 
 TEST_F(feature_tracker_test, only_a_current_leader_proposes_and_retries_until_applied) {

@@ -1,5 +1,4 @@
 #include "actors/apply/quota_guard.hpp"
-#include "messages/feature_level.hpp"
 #include "storage/engine/memory_engine.hpp"
 
 #include <fmt/format.h>
@@ -29,7 +28,7 @@ struct measured_folders : testing::Test {
   /// Passes the changes to the guard, and runs the scan that it wants.
   void commit() {
     const auto events = store.commit({{1}, store.applied().index + 1});
-    guard.on(events, store.compacted(), supported_feature_level);
+    guard.on(events, store.compacted());
     if (guard.wants_scan())
       guard.on(guard.start_scan(store.pin())->step(SIZE_MAX).value_or(quota::scan_result{}));
   }
@@ -88,7 +87,7 @@ TEST_F(measured_folders, keeps_the_figures_of_a_folder_that_cannot_be_read) {
   for (const auto* key : {"many/a/1", "many/a/1", "many/a/2"})
     put(key);
   commit();
-  guard.on({}, store.revision(), supported_feature_level);
+  guard.on({}, store.revision());
   guard.start_scan(store.pin());
   guard.on(quota::scan_result{.floor = store.revision(), .unreadable_prefixes = {"many/a/"}});
   EXPECT_THAT(report(), testing::ElementsAre("many/a/"));

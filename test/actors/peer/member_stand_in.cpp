@@ -14,46 +14,34 @@ void note(const std::shared_ptr<Notes>& notes, Change change) {
   notes->changed.notify_all();
 }
 
+void add(heard& to, const auto&) {
+  ++to.others;
+}
+
+void add(heard& to, const request_vote& what) {
+  to.votes.push_back(what);
+}
+
+void add(heard& to, const forward_refused& what) {
+  to.refused.push_back(what);
+}
+
+void add(heard& to, const append& what) {
+  for (const auto& entry : what.entries)
+    to.append_bytes += entry.payload.size();
+  to.appends.push_back(what);
+  to.appends.back().entries.clear();
+}
+
 } // namespace
 
 member_stand_in::listener::behavior_type
 member_stand_in::listen(listener::pointer, const std::shared_ptr<notebook>& notes) {
-  auto another = [=] { note(notes, [](heard& x) { ++x.others; }); };
-  return {
-    [=](const request_vote& what) { note(notes, [&](heard& x) { x.votes.push_back(what); }); },
-    [=](const request_vote_reply&) { another(); },
-    [=](const append& what) {
-      note(notes, [&](heard& x) {
-        for (const auto& entry : what.entries)
-          x.append_bytes += entry.payload.size();
-        x.appends.push_back(what);
-        x.appends.back().entries.clear();
-      });
-    },
-    [=](const append_reply&) { another(); },
-    [=](const lead_promise&) { another(); },
-    [=](const lag_report_v1&) { another(); },
-    [=](const apply_progress_v1&) { another(); },
-    [=](const timeout_now&) { another(); },
-    [=](const forward_propose&) { another(); },
-    [=](const forward_propose_v2&) { another(); },
-    [=](const stop_notice_v1&) { another(); },
-    [=](const link_probe_v1&) { another(); },
-    [=](const forward_refused& what) { note(notes, [&](heard& x) { x.refused.push_back(what); }); },
-    [=](const forward_read&) { another(); },
-    [=](const forward_read_reply&) { another(); },
-    [=](const snapshot_offer&) { another(); },
-    [=](const snapshot_request&) { another(); },
-    [=](const snapshot_chunk&) { another(); },
-    [=](const snapshot_end&) { another(); },
-    [=](const forward_lease&) { another(); },
-    [=](const forward_lease_reply&) { another(); },
-    [=](const state_mark_v1&) { another(); },
-    [=](const state_wanted_v1&) { another(); },
+  return raft::each_message<any_peer_message>::behavior<listener>(
+    [=](const auto& what) { note(notes, [&](heard& x) { add(x, what); }); },
     [=](const raft::peer_table& table) { note(notes, [&](heard& x) { x.table = table.peers; }); },
     [=](const link_lost& lost) { note(notes, [&](heard& x) { ++x.lost[lost.peer]; }); },
-    [=](const link_found& found) { note(notes, [&](heard& x) { ++x.found[found.peer]; }); },
-  };
+    [=](const link_found& found) { note(notes, [&](heard& x) { ++x.found[found.peer]; }); });
 }
 
 member_stand_in::member_stand_in(std::uint64_t id, const std::function<void(peer_config&)>& adapt)

@@ -31,20 +31,10 @@ public:
 };
 
 using listener_stand_in = test::recorder<raft::peer_table, link_lost, link_found>;
-using member_recorder =
-  test::recorder<request_vote, request_vote_reply, append, append_reply, lead_promise, timeout_now,
-                 forward_propose, forward_refused, forward_read, forward_read_reply, snapshot_offer,
-                 snapshot_request, snapshot_chunk, snapshot_end, forward_lease, forward_lease_reply,
-                 state_mark_v1, state_wanted_v1, lag_report_v1, apply_progress_v1,
-                 forward_propose_v2, stop_notice_v1, link_probe_v1>;
+using member_recorder = test::recorder_of<any_peer_message>;
 using link_stand_in =
-  test::recorder<request_vote, request_vote_reply, append, append_reply, lead_promise, timeout_now,
-                 forward_propose, forward_refused, forward_read, forward_read_reply, snapshot_offer,
-                 snapshot_request, snapshot_chunk, snapshot_end, forward_lease, forward_lease_reply,
-                 state_mark_v1, state_wanted_v1, lag_report_v1, apply_progress_v1,
-                 forward_propose_v2, stop_notice_v1, link_probe_v1, link_found, tick, hello_v1,
-                 hello_refused_v1, pong_v1, features_v1, end_peers, status_request_v1,
-                 status_report_v1, status_details_v1>;
+  test::recorder_of<any_peer_message, link_found, tick, hello_v1, hello_refused_v1, pong_v1,
+                    features_v1, end_peers, status_request_v1, status_report_v1, status_details_v1>;
 using remote_link = test::recorder<hello_v1, hello_refused_v1, pong_v1, features_v1>;
 
 class peer_actors : public test::actor_fixture {
@@ -124,6 +114,13 @@ protected:
   void say(const remote_link& from, const peer_session_actor& to, Message what) {
     caf::send_as(from.actor, to, std::move(what));
     run();
+  }
+
+  /// A link announces its features before its hello.
+  void say(const remote_link& from, const peer_session_actor& to, hello_v1 hello,
+           features_v1 features = {minimum_feature_level, {}}) {
+    say(from, to, features);
+    say<hello_v1>(from, to, hello);
   }
 
   void pass(const peer_session_actor& session, std::chrono::milliseconds time_passed) {
@@ -321,8 +318,7 @@ TEST_F(peer_actors, another_bootstrap_is_refused_before_its_boot_count_is_looked
   EXPECT_EQ(ours.take<features_v1>(), (features_v1{supported_feature_level, {5}}));
   EXPECT_TRUE(ours.take<hello_v1>()) << "a peer without an id is accepted";
   const auto session = accept();
-  say(theirs, session, features_v1{supported_feature_level, {6}});
-  say(theirs, session, hello_of(2, 1));
+  say(theirs, session, hello_of(2, 1), {supported_feature_level, {6}});
   EXPECT_EQ(theirs.take<hello_refused_v1>(), hello_refused_v1{hello_refusal::other_bootstrap});
 }
 
@@ -334,7 +330,6 @@ TEST_F(peer_actors, a_session_ends_when_a_later_announcement_shows_another_boots
   configure({{{1}, "a"}, {{2}, "b"}});
   send(manager, follow_peer_features{applier.actor});
   const auto session = accept();
-  say(remote, session, features_v1{supported_feature_level, {}});
   say(remote, session, hello_of(2));
   EXPECT_TRUE(applier.all<peer_features>().back().by_member.contains({2}));
   send(manager, feature_status{.bootstrap = {5}});
@@ -346,17 +341,25 @@ TEST_F(peer_actors, a_session_ends_when_a_later_announcement_shows_another_boots
   EXPECT_TRUE(applier.all<peer_features>().back().by_member.empty());
 }
 
-TEST_F(peer_actors, a_release_without_feature_levels_is_refused_once_the_level_has_risen) {
-  remote_link before{system}, after{system};
+TEST_F(peer_actors, a_release_below_the_floor_is_refused_at_any_level) {
+  remote_link remote{system};
+  own(remote.actor);
+  say(remote, accept(), hello_of(2), {minimum_feature_level - 1, {}});
+  EXPECT_EQ(remote.take<hello_refused_v1>(), hello_refused_v1{hello_refusal::older_release});
+}
+
+TEST_F(peer_actors, the_previous_release_is_refused_once_the_level_has_risen) {
+  remote_link before{system};
+  remote_link after{system};
   own(before.actor);
   own(after.actor);
   say(before, accept(), hello_of(2));
   EXPECT_TRUE(before.take<hello_v1>());
-  send(manager, feature_status{.level = 1});
+  send(manager, feature_status{.level = minimum_feature_level + 1});
   run();
   EXPECT_TRUE(wires.back()->hung_up());
   say(after, accept(), hello_of(2));
-  EXPECT_EQ(after.take<hello_refused_v1>(), hello_refused_v1{hello_refusal::other_protocol});
+  EXPECT_EQ(after.take<hello_refused_v1>(), hello_refused_v1{hello_refusal::older_release});
   EXPECT_EQ(refusals, (decltype(refusals){{{2}, hello_refusal::older_release}}));
 }
 

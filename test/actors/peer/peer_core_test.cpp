@@ -7,6 +7,7 @@
 #include "actors/peer/peer_socket.hpp"
 #include "actors/peer/waiting_room.hpp"
 #include "actors/peer/wire.hpp"
+#include "messages/feature_level.hpp"
 
 #include <array>
 #include <gtest/gtest.h>
@@ -23,6 +24,8 @@ protected:
   hello_rules_test() {
     rules.configured({{2}, {3}});
   }
+
+  static constexpr features_v1 announced{minimum_feature_level, {}};
 
   /// From member 2, as it should be.
   static hello_v1 good() {
@@ -44,19 +47,19 @@ TEST_F(hello_rules_test, says_who_it_is_and_whom_it_means) {
 }
 
 TEST_F(hello_rules_test, accepts_a_member_again_and_with_a_higher_boot_count) {
-  EXPECT_EQ(rules.judge(good(), {}), hello_refusal::none);
-  EXPECT_EQ(rules.judge(good(), {2}), hello_refusal::none);
+  EXPECT_EQ(rules.judge(good(), {}, announced), hello_refusal::none);
+  EXPECT_EQ(rules.judge(good(), {2}, announced), hello_refusal::none);
   auto later = good();
   later.boot = {6};
   later.incarnation = 66;
-  EXPECT_EQ(rules.judge(later, {2}), hello_refusal::none);
+  EXPECT_EQ(rules.judge(later, {2}, announced), hello_refusal::none);
 }
 
 TEST_F(hello_rules_test, refuses_another_cluster_receiver_protocol_and_id) {
   auto judged = [&](auto change) {
     auto hello = good();
     change(hello);
-    return rules.judge(hello, {});
+    return rules.judge(hello, {}, announced);
   };
   EXPECT_EQ(judged([](auto& x) { x.protocol = 2; }), hello_refusal::other_protocol);
   EXPECT_EQ(judged([](auto& x) { x.cluster = {8}; }), hello_refusal::other_cluster);
@@ -66,57 +69,58 @@ TEST_F(hello_rules_test, refuses_another_cluster_receiver_protocol_and_id) {
 }
 
 TEST_F(hello_rules_test, refuses_whoever_answers_in_place_of_the_member_that_was_meant) {
-  EXPECT_EQ(rules.judge(good(), {3}), hello_refusal::other_receiver);
+  EXPECT_EQ(rules.judge(good(), {3}, announced), hello_refusal::other_receiver);
 }
 
 TEST_F(hello_rules_test, refuses_a_removed_member_for_good) {
   rules.removed({{2}});
   rules.removed({});
-  EXPECT_EQ(rules.judge(good(), {}), hello_refusal::removed);
+  EXPECT_EQ(rules.judge(good(), {}, announced), hello_refusal::removed);
 }
 
 // Checklist 36: it promised more than it has.
 TEST_F(hello_rules_test, refuses_a_boot_count_below_the_highest_seen) {
   auto older = good();
   older.boot = {3};
-  EXPECT_EQ(rules.judge(older, {}), hello_refusal::older_boot) << "below what the state knew";
-  EXPECT_EQ(rules.judge(good(), {}), hello_refusal::none);
+  EXPECT_EQ(rules.judge(older, {}, announced), hello_refusal::older_boot)
+    << "below what the state knew";
+  EXPECT_EQ(rules.judge(good(), {}, announced), hello_refusal::none);
   older.boot = {4};
-  EXPECT_EQ(rules.judge(older, {}), hello_refusal::older_boot);
-  EXPECT_EQ(rules.judge(good(), {}), hello_refusal::none) << "a refusal changes nothing";
+  EXPECT_EQ(rules.judge(older, {}, announced), hello_refusal::older_boot);
+  EXPECT_EQ(rules.judge(good(), {}, announced), hello_refusal::none) << "a refusal changes nothing";
 }
 
 TEST_F(hello_rules_test, refuses_a_second_process_with_the_same_boot_count) {
-  EXPECT_EQ(rules.judge(good(), {}), hello_refusal::none);
+  EXPECT_EQ(rules.judge(good(), {}, announced), hello_refusal::none);
   auto twin = good();
   twin.incarnation = 56;
-  EXPECT_EQ(rules.judge(twin, {}), hello_refusal::second_process);
-  EXPECT_EQ(rules.judge(good(), {}), hello_refusal::none);
+  EXPECT_EQ(rules.judge(twin, {}, announced), hello_refusal::second_process);
+  EXPECT_EQ(rules.judge(good(), {}, announced), hello_refusal::none);
 }
 
 // Its directory was emptied after its first boot, and all others have restarted.
 TEST_F(hello_rules_test, refuses_another_process_than_the_state_knows) {
   hello_rules later{{.cluster = {7}, .member = {1}, .boot = {3}, .incarnation = 33},
                     {{{2}, {{5}, 54}}}};
-  EXPECT_EQ(later.judge(good(), {}), hello_refusal::second_process);
+  EXPECT_EQ(later.judge(good(), {}, announced), hello_refusal::second_process);
   auto same = good();
   same.incarnation = 54;
-  EXPECT_EQ(later.judge(same, {}), hello_refusal::none);
+  EXPECT_EQ(later.judge(same, {}, announced), hello_refusal::none);
 }
 
 TEST_F(hello_rules_test, takes_in_who_is_not_configured_yet_and_remembers_nothing_of_it) {
   auto unknown = good();
   unknown.member = {4};
   unknown.boot = {9};
-  EXPECT_EQ(rules.judge(unknown, {}), hello_refusal::none);
+  EXPECT_EQ(rules.judge(unknown, {}, announced), hello_refusal::none);
   unknown.boot = {1};
-  EXPECT_EQ(rules.judge(unknown, {}), hello_refusal::none);
+  EXPECT_EQ(rules.judge(unknown, {}, announced), hello_refusal::none);
 }
 
 TEST_F(hello_rules_test, a_boot_count_from_the_state_names_no_process) {
   auto known = good();
   known.boot = {4};
-  EXPECT_EQ(rules.judge(known, {}), hello_refusal::none);
+  EXPECT_EQ(rules.judge(known, {}, announced), hello_refusal::none);
 }
 
 class link_core_test : public ::testing::Test {

@@ -24,7 +24,7 @@ struct paced_stores : testing::Test {
     constexpr auto step = 10ms;
     const auto before = last;
     for (auto left = span; left > 0ms; left -= step) {
-      for (pacer.update(voters, true); pacer.has_room(); ++last)
+      for (pacer.update(voters); pacer.has_room(); ++last)
         pacer.on_append(cost);
       for (std::uint64_t id = 1; id <= stores.size(); ++id)
         advance({id}, stores.at(id - 1), step);
@@ -190,7 +190,7 @@ TEST_F(paced_stores, idle_followers_do_not_make_a_busy_leader_slow) {
 }
 
 TEST_F(paced_stores, a_slow_log_lets_more_entries_share_each_fsync) {
-  for (pacer.update(voters, true, true); pacer.has_room(); ++last)
+  for (pacer.update(voters, true); pacer.has_room(); ++last)
     pacer.on_append(cost);
   EXPECT_EQ(last * cost, apply_pacer::max_window / 4);
 }

@@ -15,7 +15,7 @@ TEST(degraded_roles, a_leader_that_shuts_down_passes_over_a_degraded_follower) {
 
 TEST(degraded_roles, a_leader_with_a_hung_store_hands_over_to_a_healthy_voter) {
   established leader;
-  leader.core.on(applied{.upto = at(1, 1), .feature_level = apply_progress_level});
+  leader.core.on(applied{.upto = at(1, 1)});
   leader.written(leader.proposed("x"));
   std::optional<member_id> successor;
   for (int ticks = 0; ticks < 20 && !successor; ++ticks) {

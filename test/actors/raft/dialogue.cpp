@@ -89,6 +89,10 @@ std::string text(const link_probe_v1&) {
   return "link_probe";
 }
 
+std::string text(const torn_tail_v1&) {
+  return "torn_tail";
+}
+
 std::string text(const stop_notice_v1&) {
   return "stop_notice";
 }

@@ -76,7 +76,7 @@ TYPED_TEST(every_role, reports_a_hung_log_to_the_other_voters_and_to_its_service
   std::map<member_id, std::size_t> reports;
   std::vector<member_health> changes;
   for (int ticks = 0; ticks < 50; ++ticks) {
-    const auto step = this->core.on(store_sample{.feature_level = lag_report_level});
+    const auto step = this->core.on(store_sample{});
     for (const auto to : {us, second, third})
       reports[to] += sent<lag_report_v1>(step, to, false).size();
     if (step.health)

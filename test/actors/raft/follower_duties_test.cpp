@@ -3,7 +3,6 @@
 #include "actors/raft/core/follower_core.hpp"
 #include "actors/raft/core/learner_core.hpp"
 #include "actors/raft/core/pre_candidate_core.hpp"
-#include "messages/feature_level.hpp"
 #include "test/actors/raft/following.hpp"
 
 #include <gmock/gmock.h>
@@ -18,7 +17,7 @@ using testing::HasSubstr;
 template <class Core = follower_core>
 struct led {
   explicit led(standing from = {}) : core{make_replica(with_one_entry(std::move(from)))} {
-    core.on(applied{.upto = at(1, 1), .feature_level = supported_feature_level});
+    core.on(applied{.upto = at(1, 1)});
     heartbeat();
   }
 

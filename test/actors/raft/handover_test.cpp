@@ -1,6 +1,5 @@
 // Proposals that are bound to a term, and members that stop or are cut off.
 #include "actors/raft/core/follower_core.hpp"
-#include "messages/feature_level.hpp"
 #include "test/actors/raft/following.hpp"
 #include "test/actors/raft/leading.hpp"
 
@@ -18,7 +17,6 @@ forward_propose_v2 bound(std::uint64_t term, std::uint64_t counter,
 follower_core follower_of_second() {
   follower_core core{make_replica({.term = 2})};
   core.on(append_of(2, {}, {}));
-  core.on(applied{.feature_level = handover_feature_level});
   return core;
 }
 
@@ -70,14 +68,6 @@ TEST(stopping_follower, waits_for_the_confirmation_of_its_leader) {
   EXPECT_EQ(sent<stop_notice_v1>(core.on(tick{}), second, false).size(), 1U);
   EXPECT_TRUE(core.status().delays_stop);
   core.on(stop_notice_v1{second, false});
-  EXPECT_FALSE(core.status().delays_stop);
-}
-
-TEST(stopping_follower, sends_no_notice_below_the_feature_level) {
-  auto core = follower_of_second();
-  core.on(applied{.feature_level = handover_feature_level - 1});
-  core.on(begin_stop{});
-  EXPECT_TRUE(core.on(tick{}).to_send_now.empty());
   EXPECT_FALSE(core.status().delays_stop);
 }
 

@@ -40,7 +40,7 @@ protected:
     health_monitor monitor;
     stage log;
     stage apply;
-    store_sample store{.feature_level = lag_report_level};
+    store_sample store{};
   };
 
   void run_for(std::chrono::milliseconds span, const std::function<void()>& each_tick = {}) {
@@ -272,14 +272,6 @@ TEST_F(health_monitors, a_hung_flush_is_reported_while_it_lasts) {
   EXPECT_EQ(leader.monitor.verdict(), member_health{});
 }
 
-TEST_F(health_monitors, reports_wait_for_the_feature_level) {
-  leader.store.feature_level = lag_report_level - 1;
-  leader.log.takes = hung;
-  run_for(16s);
-  EXPECT_EQ(reports, 0);
-  EXPECT_FALSE(leader.monitor.verdict().writable);
-}
-
 TEST_F(health_monitors, a_follower_whose_responses_are_lost_stops_serving) {
   run_for(3s, [&] { second.monitor.on_append({1}, {5}, true); });
   EXPECT_EQ(second.monitor.verdict(),
@@ -356,7 +348,6 @@ TEST_F(health_monitors, a_follower_that_falls_far_behind_after_a_long_run_ends_i
 }
 
 TEST_F(health_monitors, late_responses_are_no_fault_while_the_quorum_needs_this_member) {
-  second.store.feature_level = apply_progress_level;
   entries_per_tick = 0;
   for (const std::uint64_t quorum_applied : {5, 6}) {
     commit = quorum_applied;

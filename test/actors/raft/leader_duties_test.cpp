@@ -1,6 +1,5 @@
 // What a leader does over time, while its followers and its own disk behave in different ways.
 #include "actors/raft/core/config_change.hpp"
-#include "messages/feature_level.hpp"
 #include "test/actors/raft/following.hpp"
 #include "test/actors/raft/leading.hpp"
 
@@ -73,9 +72,8 @@ struct driven_leader {
         if (id != us && follower.is_up)
           respond(id, follower);
       take(core.on(applied{.upto = {{2}, std::min(state.delivered_index(), peers[us].applied)},
-                           .feature_level = level,
                            .busy = peers[us].busy_per_tick * now}));
-      take(core.on(store_sample{.feature_level = level}));
+      take(core.on(store_sample{}));
       take(core.on(tick{}));
     }
     return reason.empty();
@@ -106,7 +104,6 @@ struct driven_leader {
   leader_core core;
   /// The entry of `us` describes the leader's own store.
   std::map<member_id, peer> peers;
-  std::uint32_t level = supported_feature_level;
   std::int64_t fsync_ticks = 1;
   bool writes = false;
   std::int64_t now = 0;
@@ -133,7 +130,6 @@ TEST(leader_duties, says_why_it_follows_a_higher_term) {
 
 TEST(leader_duties, stays_with_fsyncs_that_each_take_less_than_two_timeouts) {
   driven_leader leader;
-  leader.level = lag_report_level - 1;
   leader.writes = true;
   leader.fsync_ticks = 15;
   EXPECT_TRUE(leader.run(100));
@@ -158,19 +154,6 @@ TEST(leader_duties, stays_with_a_hung_log_only_if_the_others_have_no_quorum_of_w
     leader.peers[second].waits_for_log = true;
     leader.peers[third].waits_for_log = waiting == 2;
     EXPECT_EQ(leader.run(30), waiting == 2);
-  }
-}
-
-TEST(leader_duties, allows_for_slow_fsyncs_before_its_followers_can_report_them) {
-  for (const auto level : {lag_report_level - 1, lag_report_level}) {
-    driven_leader leader;
-    leader.level = level;
-    leader.writes = true;
-    leader.fsync_ticks = 8;
-    leader.run(16);
-    leader.peers[second].is_up = leader.peers[third].is_up = false;
-    EXPECT_EQ(leader.run(20), level < lag_report_level);
-    EXPECT_FALSE(leader.run(60));
   }
 }
 
@@ -214,7 +197,7 @@ TEST(leader_duties, lone_voter_keeps_the_pace_of_a_coming_voter_only_while_that_
         core.on(append_reply{{2}, second, true, {0}});
       const auto last = core.state().log().last();
       core.on(persisted{core.state().batch(), last});
-      core.on(applied{.upto = last, .feature_level = supported_feature_level});
+      core.on(applied{.upto = last});
       core.on(propose{{{.counter = 1, .payload = blob{std::string(1 << 20, 'v')}}}});
       return core.state().log().last() != last;
     };

@@ -33,8 +33,7 @@ struct leader_pacing : testing::Test, established {
   }
 
   output apply(std::uint64_t index) {
-    return core.on(applied{
-      .upto = at(1, index), .feature_level = apply_progress_level, .busy = busy_until(index)});
+    return core.on(applied{.upto = at(1, index), .busy = busy_until(index)});
   }
 
   output report(member_id from, std::uint64_t index) {
@@ -138,13 +137,6 @@ TEST_F(leader_pacing, polls_a_follower_until_it_has_applied_everything) {
   EXPECT_EQ(requests_in_a_second(), 5U);
   report(second, 3);
   EXPECT_EQ(requests_in_a_second(), 0U);
-}
-
-TEST_F(leader_pacing, needs_no_reports_below_the_feature_level) {
-  core.on(applied{.upto = at(1, 3), .feature_level = apply_progress_level - 1});
-  EXPECT_EQ(proposed("c").to_append.size(), 1U);
-  for (int ticks = 0; ticks < 5; ++ticks)
-    EXPECT_TRUE(sent<apply_progress_v1>(core.on(tick{}), second, false).empty());
 }
 
 TEST_F(leader_pacing, stays_while_a_follower_on_a_slow_link_sends_only_proposals) {

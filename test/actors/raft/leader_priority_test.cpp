@@ -1,6 +1,5 @@
 #include "actors/raft/core/config_change.hpp"
 #include "actors/raft/core/leader_core.hpp"
-#include "messages/feature_level.hpp"
 #include "test/actors/raft/core_builder.hpp"
 
 #include <gtest/gtest.h>
@@ -26,7 +25,7 @@ struct ranked_leader {
         core.on(append_reply{last.term, id, true, last.index});
         core.on(apply_progress_v1{.from = id, .applied = last.index});
       }
-      core.on(applied{.upto = last, .feature_level = level});
+      core.on(applied{.upto = last});
       if (const auto to = core.on(tick{}).preferred; to != member_id{})
         return to;
     }
@@ -34,7 +33,6 @@ struct ranked_leader {
   }
 
   leader_core core;
-  std::uint32_t level = topology_feature_level;
 };
 
 TEST(leader_priority, transfers_to_the_highest_after_a_wait_that_doubles) {
@@ -74,12 +72,8 @@ TEST(leader_priority, named_transfer_pins_its_target_for_the_next_term_only) {
   EXPECT_EQ(ranked_leader{members}.run(500), second);
 }
 
-TEST(leader_priority, setting_waits_for_the_feature_level) {
+TEST(leader_priority, setting_is_announced_once) {
   ranked_leader leader{ranked(100, 100, 100), 200};
-  leader.level = topology_feature_level - 1;
-  leader.run(50);
-  EXPECT_EQ(leader.core.state().log().last(), at(2, 1));
-  leader.level = topology_feature_level;
   leader.run(50);
   EXPECT_EQ(leader.core.state().log().last(), at(2, 2));
   EXPECT_EQ(leader.core.state().membership().what.priority_of(us), 200U);

@@ -85,12 +85,7 @@ protected:
   test::recorder<transfer_reply> transfers{system};
   test::recorder<configuration_changed> links{system};
   test::recorder<forward_lease, forward_lease_reply, read_index_reply> leases{system};
-  test::recorder<request_vote, request_vote_reply, append, append_reply, lead_promise, timeout_now,
-                 forward_propose, forward_refused, forward_read, forward_read_reply, snapshot_offer,
-                 snapshot_request, snapshot_chunk, snapshot_end, forward_lease, forward_lease_reply,
-                 state_mark_v1, state_wanted_v1, lag_report_v1, apply_progress_v1,
-                 forward_propose_v2, stop_notice_v1, link_probe_v1>
-    peer{system};
+  test::recorder_of<any_peer_message> peer{system};
   test::recorder<snapshot_wanted, snapshot_request, snapshot_end, leadership_ended, peer_table>
     sender{system};
   test::recorder<snapshot_offered, snapshot_chunk, peer_table> receiver{system};
@@ -300,12 +295,7 @@ TEST_F(member_test, its_links_hear_of_the_configuration_at_the_start_and_of_each
 
 TEST_F(member_test, new_ways_to_its_peers_count_for_this_role_and_the_next) {
   launch({us, second, third});
-  test::recorder<request_vote, request_vote_reply, append, append_reply, lead_promise, timeout_now,
-                 forward_propose, forward_refused, forward_read, forward_read_reply, snapshot_offer,
-                 snapshot_request, snapshot_chunk, snapshot_end, forward_lease, forward_lease_reply,
-                 state_mark_v1, state_wanted_v1, lag_report_v1, apply_progress_v1,
-                 forward_propose_v2, stop_notice_v1, link_probe_v1>
-    elsewhere{system};
+  test::recorder_of<any_peer_message> elsewhere{system};
   send(member, peer_table{{{second, own(elsewhere.actor)}}});
   for (int i = 0; i < 20; ++i)
     send(member, tick{});

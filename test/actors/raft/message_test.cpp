@@ -42,6 +42,7 @@ TEST_F(raft_message, arrives_as_it_was_sent) {
   expect_unchanged(forward_propose{{2}, {3}, {wanted, {7, entry_kind::command, blob{"z"}}}});
   expect_unchanged(forward_propose_v2{{4}, {{2}, {3}, {wanted}}});
   expect_unchanged(stop_notice_v1{{2}, true});
+  expect_unchanged(torn_tail_v1{{2}, {{3}, {4}}});
   expect_unchanged(link_probe_v1{{2}, {{3}, {4}}, 1});
   expect_unchanged(forward_refused{{2}, {3, 4}, errc::too_many_requests});
   expect_unchanged(forward_read{{2}, {3}, 4});

@@ -139,12 +139,7 @@ public:
   test::recorder<committed, propose_refused> applier{system};
   test::recorder<read_index_reply> reader{system};
   test::recorder<raft_status> listener{system};
-  test::recorder<request_vote, request_vote_reply, append, append_reply, lead_promise, timeout_now,
-                 forward_propose, forward_refused, forward_read, forward_read_reply, snapshot_offer,
-                 snapshot_request, snapshot_chunk, snapshot_end, forward_lease, forward_lease_reply,
-                 state_mark_v1, state_wanted_v1, lag_report_v1, apply_progress_v1,
-                 forward_propose_v2, stop_notice_v1, link_probe_v1>
-    peer{system};
+  test::recorder_of<any_peer_message> peer{system};
   member_actor member;
 
 private:

@@ -1,4 +1,5 @@
 #include "actors/raft/core/follower_core.hpp"
+#include "messages/feature_level.hpp"
 #include "messages/outdated.hpp"
 #include "test/actors/raft/core_builder.hpp"
 #include "test/actors/raft/following.hpp"
@@ -77,7 +78,17 @@ TEST(tail_guard, synced_entries_are_required_whoever_the_voters_seem_to_be) {
 
 TEST(tail_guard, two_torn_members_of_three_elect_after_a_grace_period) {
   auto core = with_lost_tail();
-  const auto announced = sent<request_vote>(core.on(store_sample{}), second, false);
+  const auto step = core.on(store_sample{.feature_level = torn_tail_feature_level});
+  EXPECT_EQ(sent<torn_tail_v1>(step, second, false), (std::vector<torn_tail_v1>{{us, at(1, 2)}}));
+  EXPECT_TRUE(sent<request_vote>(step, second, false).empty());
+  core.on(torn_tail_v1{second, at(1, 2)});
+  EXPECT_EQ(ticks_to_campaign(core), 49U);
+}
+
+TEST(tail_guard, a_pre_vote_announces_a_torn_tail_in_a_mixed_cluster) {
+  auto core = with_lost_tail();
+  const auto step = core.on(store_sample{.feature_level = torn_tail_feature_level - 1});
+  const auto announced = sent<request_vote>(step, second, false);
   ASSERT_EQ(announced.size(), 1U);
   EXPECT_TRUE(announced[0].pre && announced[0].transfer);
   core.on(pre_vote_of(second, true));

@@ -205,25 +205,25 @@ TEST_F(witness_lock_test, reports_the_record_of_a_new_epoch_missing_after_three_
 TEST_F(witness_lock_test, creates_a_bound_record_once_and_only_in_an_existing_key) {
   respond(std::nullopt);
   lock.on_epoch_started();
-  lock.create_record({5}, true);
+  lock.create_record({5});
   const auto placeholder = news().request.value().next.value();
   EXPECT_EQ(placeholder.epoch, entry_id{});
   respond(placeholder);
-  lock.create_record({5}, true);
+  lock.create_record({5});
   EXPECT_EQ(news().request.value().next, bound(record_of(1), 5));
   respond(std::nullopt);
-  lock.create_record({5}, true);
+  lock.create_record({5});
   EXPECT_FALSE(news().request);
 }
 
 TEST_F(witness_lock_test, doubles_the_pause_between_epochs_until_one_has_a_record) {
   const auto pause_after_a_failed_epoch = [&] {
     lock.on_epoch_started();
-    lock.create_record({5}, false);
+    lock.create_record({5});
     news();
     respond(std::nullopt);
     int ticks = 0;
-    for (; !lock.needs_epoch(false) && ticks < 1000; ++ticks) {
+    for (; !lock.needs_epoch() && ticks < 1000; ++ticks) {
       wait(1);
       respond(std::nullopt);
     }

@@ -1,7 +1,6 @@
 #pragma once
 
 #include "messages/bootstrap_record.hpp"
-#include "messages/feature_level.hpp"
 #include "test/actors/raft/core_builder.hpp"
 
 namespace troupe::raft::witness_tests {
@@ -29,7 +28,6 @@ struct paired {
   explicit paired(const witness_record& stored = record_of(4), const core_config& config = {},
                   const configuration& members = pair_members())
       : value{encode(stored)}, version{stored.generation},
-        level{stored.is_bound() ? bound_witness_feature_level : topology_feature_level},
         core{replica{{.id = us,
                       .pre_vote = config.pre_vote,
                       .lacks_state = config.lacks_state,
@@ -71,8 +69,7 @@ struct paired {
     const auto& state = core.state();
     for (int i = 0; i < ticks && !next_role; ++i) {
       take(core.on(persisted{state.batch(), state.log().last()}));
-      take(
-        core.on(applied{.upto = {state.term(), state.delivered_index()}, .feature_level = level}));
+      take(core.on(applied{.upto = {state.term(), state.delivered_index()}}));
       const auto match = std::min(peer_match, state.log().last().index);
       if (is_peer_up) {
         take(core.on(append_reply{state.term(), second, true, match}));
@@ -102,7 +99,6 @@ struct paired {
 
   std::optional<std::string> value;
   std::uint64_t version;
-  std::uint32_t level;
   witness_position position{2, 100};
   Core core;
   witness_record remembered;

@@ -290,10 +290,9 @@ TEST(witness, single_voter_survives_the_loss_of_a_member_that_it_has_just_promot
   EXPECT_TRUE(leader.commits_within(15));
 }
 
-TEST(witness, leader_replaces_a_free_record_of_format_1_at_the_new_feature_level) {
+TEST(witness, leader_replaces_a_free_record_of_format_1) {
   paired<leader_core> leader;
   leader.is_peer_up = true;
-  leader.level = bound_witness_feature_level;
   leader.run(70);
   EXPECT_TRUE(leader.record().is_bound());
   EXPECT_EQ(leader.record().generation, leader.version);

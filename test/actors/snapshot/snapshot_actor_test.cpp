@@ -33,12 +33,7 @@ public:
 };
 
 /// Everything that a member says to another one goes here.
-using way =
-  test::recorder<request_vote, request_vote_reply, append, append_reply, lead_promise, timeout_now,
-                 forward_propose, forward_refused, forward_read, forward_read_reply, snapshot_offer,
-                 snapshot_request, snapshot_chunk, snapshot_end, forward_lease, forward_lease_reply,
-                 state_mark_v1, state_wanted_v1, lag_report_v1, apply_progress_v1,
-                 forward_propose_v2, stop_notice_v1, link_probe_v1>;
+using way = test::recorder_of<any_peer_message>;
 
 std::uint64_t digest_of(const storage::engine& engine) {
   mvcc::digest_walk walk{engine.latest(), 2, mvcc::digest_walk::scope::everything};

@@ -8,7 +8,7 @@ from command_case import CommandCase, main
 
 # isort: split
 from auth_client import Caller, new_response
-from server_process import ETCD, Cluster, Server, founding, free_port, wait_until
+from server_process import ETCD, Server, free_port, wait_until
 
 
 class ClusterWithFailingAdditions(grpc.GenericRpcHandler):
@@ -84,13 +84,10 @@ class Members(CommandCase):
         self.assertIn("member not found", self.ctl("member", "update", "abc", "--leader-priority=1", code=1)[1])
         self.assertRegex(self.ctl("status")[0], r"PRIORITY.*\nm1 .* ok +100 .*\nm2 .* ok +0 ")
 
-    def test_a_priority_needs_troupe_at_its_feature_level(self):
+    def test_a_priority_needs_troupe(self):
         update = ("member", "update", "m1", "--leader-priority=1")
         with Server(ETCD, self.home / "etcd") as etcd:
             self.assertIn("it is etcd or an older", self.ctl(*update, endpoints=etcd.address, code=4)[1])
-        # The level does not rise until every founder has run.
-        with Cluster(founding(3, sys.argv[2], self.home / "incomplete")[:2]) as members:
-            self.assertIn("feature level", self.ctl(*update, endpoints=members[0].address, code=1)[1])
 
     def test_a_duplicate_name_needs_the_id(self):
         learner, added = self.add_learner("m1", ETCD)  # Troupe refuses a duplicate name

@@ -1,5 +1,4 @@
 // What the service does with its calls while the leader changes.
-#include "messages/feature_level.hpp"
 #include "test/actors/api/service/service_fixture.hpp"
 
 #include <gmock/gmock.h>
@@ -12,7 +11,6 @@ using namespace std::chrono_literals;
 struct leader_change : service_fixture {
   leader_change() {
     hear({.term = {2}, .leader = {8}});
-    set_level(handover_feature_level);
     first = call(rpc_method::kv_put, put("a"));
   }
 
@@ -35,13 +33,9 @@ struct leader_change : service_fixture {
   service_output first;
 };
 
-TEST_F(leader_change, binds_proposals_only_from_the_feature_level_on) {
+TEST_F(leader_change, binds_proposals_to_the_term) {
   EXPECT_EQ(first.bound_term, term_t{2});
   EXPECT_TRUE(first.to_await.at(0).is_bound);
-  set_level(handover_feature_level - 1);
-  const auto out = call(rpc_method::kv_put, put("b"));
-  EXPECT_EQ(out.bound_term, term_t{});
-  EXPECT_FALSE(out.to_await.at(0).is_bound);
 }
 
 TEST_F(leader_change, refused_write_and_later_ones_wait_for_the_next_leader) {

@@ -20,50 +20,36 @@ struct service_features_test : service_fixture {
   }
 };
 
-TEST_F(service_features_test, a_txn_carries_the_read_limit_only_from_feature_level_1) {
+TEST_F(service_features_test, a_txn_carries_the_read_limit) {
   service_core limited{{.txn_reads = {5, 6}}, {{{2}, {5}}, {{2}, {5}}}};
   etcdserverpb::TxnRequest request;
   *request.add_success()->mutable_request_put() = put("a");
   EXPECT_EQ(call_of(limited, rpc_method::kv_txn, request).to_propose.at(0).payload,
-            encode_command(command_kind::txn, request.SerializeAsString()));
-  service_output unused;
-  limited.on(feature_status{.level = 1}, unused);
-  EXPECT_EQ(call_of(limited, rpc_method::kv_txn, request).to_propose.at(0).payload,
             encode_limited_txn({5, 6}, request.SerializeAsString()));
 }
 
-/// A put needs level 1, and the member has applied only level 0.
-struct level_test : service_features_test {
-  void answer_read_index(std::uint64_t index) {
-    gated.on(read_index_reply{out.to_confirm.value().round, errc::none, {index}}, start, out);
+/// A leader below the floor has received a put.
+struct below_the_floor : service_features_test {
+  below_the_floor() {
+    core.on(feature_status{.level = minimum_feature_level - 1}, out);
+    out = call_of(core, rpc_method::kv_put, put("a"));
   }
 
-  service_core gated{{.required_levels = {{rpc_method::kv_put, 1}}}, {{{2}, {5}}, {{2}, {5}}}};
-  service_output out = call_of(gated, rpc_method::kv_put, put("a"));
+  service_output out;
 };
 
-TEST_F(level_test, a_call_that_needs_the_level_names_the_member_it_waits_for) {
-  gated.on(feature_status{.waiting_for = {0xabc}}, out);
-  answer_read_index(5);
-  gated.on_tick(start + 1s, out);
-  EXPECT_TRUE(out.to_propose.empty());
-  EXPECT_THAT(out.answers.at(0).detail, testing::HasSubstr("waits for member abc"));
-}
-
-TEST_F(level_test, a_call_waits_briefly_for_the_level) {
-  answer_read_index(5);
-  EXPECT_TRUE(out.to_propose.empty());
-  gated.on(feature_status{.level = 1}, out);
+TEST_F(below_the_floor, a_write_waits_until_the_level_has_risen) {
+  core.on_tick(start + 1s, out);
+  EXPECT_TRUE(out.to_propose.empty() && out.answers.empty());
+  core.on(feature_status{.level = minimum_feature_level}, out);
   EXPECT_EQ(out.to_propose.size(), 1U);
 }
 
-TEST_F(level_test, a_member_that_is_behind_does_not_blame_the_level) {
-  answer_read_index(9);
-  gated.on_tick(start + 2s, out);
-  EXPECT_TRUE(out.answers.empty());
-  gated.on(member_health{health_cause::lagging, false, false}, out);
-  EXPECT_EQ(out.answers.at(0).error, errc::not_serving);
-  EXPECT_EQ(call_of(gated, rpc_method::kv_put, put("a")).answers.at(0).error, errc::not_serving);
+TEST_F(below_the_floor, a_write_that_times_out_is_never_proposed) {
+  core.on_tick(start + 1min, out);
+  EXPECT_EQ(out.answers.at(0).error, errc::deadline_exceeded);
+  core.on(feature_status{.level = minimum_feature_level}, out);
+  EXPECT_TRUE(out.to_propose.empty());
 }
 
 v2::Request v2_request(const std::string& text) {

@@ -53,11 +53,6 @@ struct service_fixture : testing::Test {
     return out;
   }
 
-  void set_level(std::uint32_t level) {
-    service_output out;
-    core.on(feature_status{.level = level}, out);
-  }
-
   service_core core{{}, {{{2}, {5}}, {{2}, {5}}}};
   std::int32_t stream = 0;
 };
