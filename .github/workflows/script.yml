@@ -30,7 +30,8 @@ jobs:
     container:
       image: debian:${{ inputs.debian }}
       # The tests create network namespaces, mounts and chroots, and need an init that reaps the processes they kill.
-      options: --privileged --init
+      # Some are much faster with their data in /dev/shm.
+      options: --privileged --init --shm-size=2g
     env:
       LANG: C.UTF-8
       MAINTAINER: ${{ vars.PACKAGE_MAINTAINER }}
@@ -44,7 +45,7 @@ jobs:
           git config --system --add safe.directory '*'
       - uses: actions/checkout@v7
         with:
-          # The upgrade tests build earlier releases from the history.
+          # The upgrade tests build the previous release from the history.
           fetch-depth: 0
           persist-credentials: false
       - uses: mamba-org/setup-micromamba@v3

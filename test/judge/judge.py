@@ -20,6 +20,7 @@ import pathlib
 import random
 import shlex
 import shutil
+import subprocess
 import sys
 import tempfile
 import time
@@ -168,7 +169,7 @@ def judge_seed(api, comparison, tally, commands, seed, steps, directory, alter=N
 
 
 def memory_directory():
-    return "/dev/shm" if pathlib.Path("/dev/shm").is_dir() else None
+    return subprocess.check_output([pathlib.Path(__file__).parents[1] / "support/memory_directory"], text=True).strip()
 
 
 def parse_arguments():

@@ -10,8 +10,10 @@ add_dependencies(storage_test engine_writer)
 troupe_test_program(store_walk OPTIMIZED LONG SOURCES store_walk_main.cpp ${walk_sources}
   LINKS troupe_storage Boost::program_options)
 # It reaches the last level and collects blobs, and finds a bug in each.
+execute_process(COMMAND ${PROJECT_SOURCE_DIR}/test/support/memory_directory OUTPUT_VARIABLE scratch
+  OUTPUT_STRIP_TRAILING_WHITESPACE)
 foreach(bug none last-level blob-collection)
-  add_test(NAME store_walk_${bug} COMMAND env TMPDIR=/dev/shm $<TARGET_FILE:store_walk> --seeds 1-10 --bug ${bug})
+  add_test(NAME store_walk_${bug} COMMAND env TMPDIR=${scratch} $<TARGET_FILE:store_walk> --seeds 1-10 --bug ${bug})
   troupe_test_properties(properties long)
   set_tests_properties(store_walk_${bug} PROPERTIES ${properties} PASS_REGULAR_EXPRESSION "shrunk to [0-9]?[0-9]?[0-9] steps")
 endforeach()
