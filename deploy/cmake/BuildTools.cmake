@@ -2,6 +2,7 @@
 
 # A parent project chooses its own tools.
 if(PROJECT_IS_TOP_LEVEL)
+  include(${CMAKE_CURRENT_LIST_DIR}/JobPool.cmake)
   find_program(CCACHE_PROGRAM ccache)
   if(CCACHE_PROGRAM)
     # Precompiled headers defeat ccache unless it may ignore their time stamps.

@@ -42,6 +42,7 @@ class InMockTree(unittest.TestCase):
         path.parent.mkdir(parents=True, exist_ok=True)
         path.write_text(text if text.startswith("#!") else f"#!/bin/sh\n{text}\n")
         path.chmod(0o755)
+        return path
 
 
 class DeployRun(InMockTree):
@@ -51,7 +52,7 @@ class DeployRun(InMockTree):
         self.install("bin/cmake", f"echo progress; {cmake}")
         self.install("bin/ninja", NINJA)
         self.install("build/release/apps/troupe/troupe", node)
-        (self.tree / "build.ninja").touch()
+        (self.tree / "CMakeCache.txt").write_text("TROUPE_JOBS:STRING=\n")
 
     def start(self, cmake=":"):
         self.install_mocks(cmake)
@@ -123,6 +124,41 @@ class DeployRun(InMockTree):
         node = self.start(cmake="exit 3")
         self.assertEqual((node.stdout.read(), node.wait(PATIENCE_SECONDS)), ("", 3))
         self.assertTrue(self.is_unlocked())
+
+
+class JobPool(InMockTree):
+    def jobs(self, limits, cgroup, *options):
+        """Returns the size of the pool for a process in `cgroup`, with these files in /sys/fs/cgroup."""
+        module = (ROOT / "deploy/cmake/JobPool.cmake").read_text()
+        for path in "/proc/self/cgroup", "/sys/fs/cgroup":
+            module = module.replace(path, f"{self.home}{path}")
+        self.install("proc/self/cgroup", cgroup)
+        for name, limit in limits.items():
+            self.install(f"sys/fs/cgroup/{name}", "").write_text(f"{limit}\n")
+        # The machine has 64 GiB available.
+        self.install("pool.cmake", f"""function(cmake_host_system_information _ out)
+            set(${{out}} 65536 PARENT_SCOPE)
+            endfunction()
+            {module}
+            message("${{TROUPE_POOL_SIZE}}")""")
+        done = subprocess.run(["cmake", *options, "-P", self.home / "pool.cmake"], capture_output=True, text=True)
+        return done.stderr.strip()
+
+    def test_follows_the_lowest_limit_on_the_path_of_the_cgroup(self):
+        for limits, cgroup, jobs in [
+            ({"a/b/memory.max": "max"}, "0::/a/b", "42"),
+            ({"a/b/memory.max": 16 << 30, "a/memory.max": 8 << 30}, "0::/a/b", "5"),
+            ({"memory.max": 1 << 30}, "0::/", "1"),
+            ({"memory/a/memory.limit_in_bytes": 2**63 - 4096}, "4:memory:/a", "42"),
+            ({"memory/memory.limit_in_bytes": 4 << 30}, "3:cpu:/\n4:memory:/docker/1f", "2"),
+        ]:
+            with self.subTest(limits=limits):
+                self.setUp()
+                self.assertEqual(self.jobs(limits, cgroup), jobs)
+
+    def test_can_be_set(self):
+        self.assertEqual(self.jobs({"memory.max": 1 << 30}, "0::/", "-DTROUPE_JOBS=7"), "7")
+        self.assertIn("must be a positive number", self.jobs({}, "0::/", "-DTROUPE_JOBS=0"))
 
 
 class CiRun(InMockTree):

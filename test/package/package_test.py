@@ -237,7 +237,7 @@ class OwnProtobuf(Project):
         prefix = os.environ.get("PROTOBUF_PREFIX") or self.skipTest("PROTOBUF_PREFIX is not set")
         self.configure(HERE / "client", f"-DTROUPE_SOURCE={ROOT}", "-DTROUPE_CLIENT_ONLY=ON",
                        f"-DProtobuf_ROOT={prefix}", f"-DCMAKE_PREFIX_PATH={prefix}")
-        run(CMAKE, "--build", self.build, "--parallel", len(os.sched_getaffinity(0)))
+        run(CMAKE, "--build", self.build, "--parallel", os.environ.get("JOBS") or len(os.sched_getaffinity(0)))
         self.assertRegex(run("ldd", self.build / "client_only"), rf"libprotobuf\S* => {re.escape(prefix)}")
         with Server(str(BUILD / "bin/troupe"), self.directory / "store") as server:
             run(self.build / "client_only", server.address, "key", "value")

@@ -18,7 +18,7 @@ class WithoutApt(unittest.TestCase):
             (self.home / name).symlink_to(ROOT / name)
         self.programs = self.home / "bin"
         self.programs.mkdir()
-        self.provide("dirname", "nproc", "uname")
+        self.provide("dirname", "flock", "mkdir", "uname")
 
     def provide(self, *programs):
         for program in programs:
@@ -34,6 +34,12 @@ class WithoutApt(unittest.TestCase):
         self.assertIn("g++ is missing and cmake is missing", self.error())
         self.provide(CMAKE, "c++")
         self.assertIn("install ninja first", self.error())
+
+    def test_says_that_it_needs_linux(self):
+        (self.programs / "uname").unlink()
+        (self.programs / "uname").write_text("#!/bin/sh\necho Darwin\n")
+        (self.programs / "uname").chmod(0o755)
+        self.assertIn("Troupe needs Linux. On Darwin, use the container image", self.error())
 
     def test_cmake_names_everything_that_is_missing_in_one_error(self):
         self.provide(CMAKE, "ninja", "c++", "cc", "as", "ld")
