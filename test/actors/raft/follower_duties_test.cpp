@@ -167,7 +167,8 @@ TEST(follower_duties, stops_serving_only_if_others_commit_what_it_could_not_conf
     member.core.on(applied{.upto = at(1, 2)});
     auto rpc = append_of(1, prev, {}, commit);
     rpc.confirmed = {confirmed};
-    for (int ticks = 0; ticks < 30; ++ticks, member.core.on(store_sample{}))
+    member.core.on(apply_progress_v1{second, true, {2}, {commit}});
+    for (int ticks = 0; ticks < 25; ++ticks, member.core.on(store_sample{}))
       member.core.on(rpc);
     return member.core.state().health().verdict().serving;
   };

@@ -384,6 +384,7 @@ TEST(leader_core, promotes_by_the_time_that_a_new_voter_lags_whatever_the_count_
   for (int i = 0; i < 30; ++i) {
     leader.accepted(last, second);
     leader.accepted(last - 1, fourth);
+    leader.core.on(apply_progress_v1{.from = fourth, .applied = {last}});
     ASSERT_THAT(leader.core.on(tick{}).to_append, IsEmpty());
   }
   leader.accepted(last, fourth);

@@ -24,6 +24,7 @@ struct ranked_leader {
       for (const auto id : {second, third}) {
         core.on(append_reply{last.term, id, true, last.index});
         core.on(apply_progress_v1{.from = id, .applied = last.index});
+        core.on(link_probe_v1{id, {id, id == second ? third : second, id, us}, 3});
       }
       core.on(applied{.upto = last});
       if (const auto to = core.on(tick{}).preferred; to != member_id{})

@@ -220,6 +220,8 @@ TEST_F(witness_lock_test, doubles_the_pause_between_epochs_until_one_has_a_recor
   const auto pause_after_a_failed_epoch = [&] {
     lock.on_epoch_started();
     lock.create_record({5});
+    respond(news().request.value().next);
+    lock.create_record({5});
     news();
     respond(std::nullopt);
     int ticks = 0;

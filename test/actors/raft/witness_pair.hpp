@@ -25,8 +25,8 @@ inline configuration pair_members() {
 /// One member of a pair, whose disk, store and witness respond within the tick.
 template <class Core>
 struct paired {
-  explicit paired(const witness_record& stored = record_of(4), const core_config& config = {},
-                  const configuration& members = pair_members())
+  explicit paired(const witness_record& stored = bound(record_of(4), 1),
+                  const core_config& config = {}, const configuration& members = pair_members())
       : value{encode(stored)}, version{stored.generation},
         core{replica{{.id = us,
                       .pre_vote = config.pre_vote,

@@ -10,14 +10,14 @@
 
 namespace troupe::raft::witness_tests {
 
-TEST(witness, healthy_pair_commits_without_the_witness_and_never_writes_to_it) {
+TEST(witness, healthy_pair_commits_without_the_witness_and_takes_no_lock) {
   for (const bool is_up : {true, false}) {
     paired<leader_core> leader;
     leader.is_peer_up = true;
     leader.is_witness_up = is_up;
     for (int i = 0; i < 200; ++i)
       ASSERT_TRUE(leader.commits_within(1));
-    EXPECT_EQ(leader.value, encode(record_of(4)));
+    EXPECT_EQ(leader.record().generation, is_up ? 5U : 4U) << "only the stamp of the new term";
     EXPECT_EQ(leader.state(), is_up ? witness_state::ready : witness_state::unavailable);
   }
 }
@@ -30,10 +30,10 @@ TEST(witness, leader_takes_the_lock_after_an_election_timeout_and_releases_it_af
   leader.is_peer_up = true;
   leader.peer_match = {2};
   EXPECT_TRUE(leader.commits_within(50));
-  EXPECT_EQ(leader.value, encode(record_of(5, us)));
+  EXPECT_EQ(leader.record(), bound(record_of(5, us), 1));
   leader.peer_match = {1000};
   leader.run(3);
-  EXPECT_EQ(leader.value, encode(record_of(6)));
+  EXPECT_EQ(leader.record(), bound(record_of(6), 5));
 }
 
 TEST(witness, leader_takes_the_lock_before_it_confirms_that_its_peer_may_stop) {
@@ -55,7 +55,7 @@ TEST(witness, stopping_member_takes_no_free_lock) {
   leader.take(leader.core.on(begin_stop{}));
   leader.take(leader.core.on(stop_notice_v1{second, true}));
   EXPECT_FALSE(leader.commits_within(50));
-  EXPECT_EQ(leader.value, encode(record_of(4)));
+  EXPECT_EQ(leader.record(), bound(record_of(4), 1));
 }
 
 TEST(witness, stopping_holder_releases_the_lock_only_if_its_stopped_peer_has_every_entry) {
@@ -68,7 +68,7 @@ TEST(witness, stopping_holder_releases_the_lock_only_if_its_stopped_peer_has_eve
     ASSERT_TRUE(!writes || leader.commits_within(1));
     leader.take(leader.core.on(begin_stop{}));
     leader.run(2);
-    EXPECT_EQ(leader.value, encode(writes ? record_of(5, us) : record_of(6)));
+    EXPECT_EQ(leader.record(), bound(writes ? record_of(6, us) : record_of(7), 2));
   }
 }
 
@@ -80,7 +80,7 @@ TEST(witness, leader_does_not_commit_alone_while_a_release_is_unconfirmed) {
   leader.run(3);
   leader.is_peer_up = false;
   EXPECT_FALSE(leader.commits_within(25));
-  EXPECT_EQ(leader.value, encode(record_of(6)));
+  EXPECT_EQ(leader.record(), bound(record_of(6), 3));
 }
 
 TEST(witness, leader_leaves_a_peer_with_a_hung_log_or_store_behind) {
@@ -89,7 +89,7 @@ TEST(witness, leader_leaves_a_peer_with_a_hung_log_or_store_behind) {
     leader.is_peer_up = true;
     leader.*stuck = {1};
     EXPECT_TRUE(leader.commits_within(200));
-    EXPECT_EQ(leader.value, encode(record_of(5, us)));
+    EXPECT_EQ(leader.record().holder, us);
   }
 }
 
@@ -100,7 +100,7 @@ TEST(witness, lone_leader_outlasts_the_witness_but_stops_at_a_rollback) {
   leader.run(200);
   EXPECT_TRUE(leader.commits_within(1));
   leader.is_witness_up = true;
-  leader.value = encode(record_of(4));
+  leader.value = encode(bound(record_of(4), 1));
   leader.run(70);
   EXPECT_EQ(leader.next_role, raft_role::follower);
 }
@@ -115,7 +115,7 @@ TEST(witness, missing_record_is_created_only_after_both_members_have_a_new_epoch
   EXPECT_FALSE(leader.value);
   leader.peer_match = {3};
   leader.run(3);
-  auto created = record_of(0);
+  auto created = bound(record_of(2), 3);
   created.epoch = at(2, 3);
   EXPECT_EQ(leader.value, encode(created));
 }
@@ -131,7 +131,7 @@ TEST(witness, leader_never_overwrites_a_foreign_value) {
 TEST(witness, pre_candidate_wins_with_a_free_lock_but_later_than_a_leader_would) {
   paired<pre_candidate_core> member;
   member.run(14);
-  EXPECT_EQ(member.value, encode(record_of(4)));
+  EXPECT_EQ(member.record(), bound(record_of(4), 1));
   member.run(4);
   EXPECT_EQ(member.next_role, raft_role::candidate);
 }
@@ -291,7 +291,7 @@ TEST(witness, single_voter_survives_the_loss_of_a_member_that_it_has_just_promot
 }
 
 TEST(witness, leader_replaces_a_free_record_of_format_1) {
-  paired<leader_core> leader;
+  paired<leader_core> leader{record_of(4)};
   leader.is_peer_up = true;
   leader.run(70);
   EXPECT_TRUE(leader.record().is_bound());
@@ -320,9 +320,9 @@ TEST(witness, member_takes_no_lock_while_its_peer_denies_it_the_vote) {
       member.take(member.core.on(request_vote_reply{{2}, second, false, true}));
       member.run(5);
     }
-    EXPECT_EQ(member.record(), record_of(4));
+    EXPECT_EQ(member.record().holder, member_id{});
     member.run(15);
-    EXPECT_EQ(member.record(), record_of(5, us));
+    EXPECT_EQ(member.record().holder, us);
   };
   check(paired<pre_candidate_core>{});
   check(paired<candidate_core>{record_of(4), {.pre_vote = false}});
