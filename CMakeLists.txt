@@ -7,7 +7,7 @@ option(TROUPE_PROGRAMS "Build and install troupe, troupectl, troupe-bench and tr
 option(TROUPE_INSTALL "Install the libraries, headers, CMake package and manual" ${PROJECT_IS_TOP_LEVEL})
 option(TROUPE_CONSOLE "Embed the web console in troupe; needs esbuild, Chart.js and jsdiff" ${PROJECT_IS_TOP_LEVEL})
 option(TROUPE_CLIENT_ONLY "As part of another project, define only troupe::client, which needs fewer libraries" OFF)
-option(TROUPE_COLD "In an -O2 build, compile code that no request runs with -O1, which takes less time" OFF)
+option(TROUPE_COLD "In an -O2 build, optimize less where that costs little and shortens the build" OFF)
 option(TROUPE_WERROR "Treat compiler warnings as errors" OFF)
 set(TROUPE_SANITIZE "" CACHE STRING "Value for -fsanitize=, for example address,undefined")
 set(TROUPE_PATIENCE 1 CACHE STRING "Whole number that multiplies the deadlines of tests")

@@ -11,4 +11,4 @@ troupe_library(troupe_storage
   LINKS troupe_fs OpenSSL::Crypto PkgConfig::troupe_xxhash RocksDB::rocksdb-shared)
 target_compile_definitions(troupe_storage PRIVATE TROUPE_VERSION="${PROJECT_VERSION}")
 
-troupe_library(troupe_etcd_files COLD SOURCES etcd/*.cpp LINKS troupe_storage)
+troupe_library(troupe_etcd_files SOURCES etcd/*.cpp LINKS troupe_storage)

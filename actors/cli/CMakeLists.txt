@@ -1,2 +1,2 @@
-troupe_library(troupe_cli COLD SOURCES *.cpp LINKS troupe_runtime)
+troupe_library(troupe_cli QUICK SOURCES *.cpp LINKS troupe_runtime)
 target_link_libraries(troupe_cli PRIVATE Boost::program_options)

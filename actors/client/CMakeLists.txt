@@ -1,8 +1,9 @@
-# What the programs and relays use too.
-set(public_only api/client_actor.cpp api/connect.cpp api/cache.cpp)
-troupe_library(troupe_client_core ACTORS
-  SOURCES *.cpp EXCEPT ${public_only} UNITS api ALONE dial/srv_records.cpp
+troupe_library(troupe_client_transport ACTORS SOURCES dial/*.cpp recipes/*.cpp transport/*.cpp ALONE dial/srv_records.cpp
   LINKS troupe_grpc troupe_net)
-target_link_libraries(troupe_client_core PRIVATE PkgConfig::troupe_nghttp2)
+target_link_libraries(troupe_client_transport PRIVATE PkgConfig::troupe_nghttp2)
+
+# The part of the API that the programs use too.
+set(public_only api/client_actor.cpp api/connect.cpp api/cache.cpp)
+troupe_library(troupe_client_core ACTORS QUICK SOURCES api/*.cpp EXCEPT ${public_only} LINKS troupe_client_transport)
 
 troupe_library(troupe_client ACTORS COLD SOURCES ${public_only} LINKS troupe_client_core)

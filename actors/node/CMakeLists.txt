@@ -2,11 +2,11 @@
 troupe_library(troupe_embedded SOURCES embedded/*.cpp LINKS troupe_api)
 
 # troupectl links the units `data` and `joining` without the actors.
-troupe_library(troupe_node_core ACTORS COLD
+troupe_library(troupe_node_core ACTORS QUICK
   SOURCES config/*.cpp data/*.cpp joining/*.cpp wiring/*.cpp witness/*.cpp EXCEPT wiring/embedded_client.cpp
     UNITS data joining witness ALONE data/quarantine.cpp
-  LINKS troupe_apply troupe_diagnostics troupe_embedded troupe_snapshot troupe_watch)
-target_link_libraries(troupe_node_core PRIVATE troupe_client_core)
+  LINKS troupe_api_adapters troupe_apply troupe_diagnostics troupe_embedded troupe_snapshot troupe_watch)
+target_link_libraries(troupe_node_core PRIVATE troupe_client_transport)
 
 # `node::connect`, which the program `troupe` does not need.
 troupe_library(troupe_node_client COLD SOURCES wiring/embedded_client.cpp LINKS troupe_client troupe_node_core)

@@ -1,1 +1,1 @@
-troupe_library(troupe_relay ACTORS SOURCES *.cpp LINKS troupe_node_core troupe_client_core)
+troupe_library(troupe_relay ACTORS QUICK SOURCES *.cpp LINKS troupe_node_core troupe_client_transport)

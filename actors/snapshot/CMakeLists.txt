@@ -1,1 +1,1 @@
-troupe_library(troupe_snapshot ACTORS COLD SOURCES *.cpp LINKS troupe_runtime troupe_storage)
+troupe_library(troupe_snapshot ACTORS QUICK SOURCES *.cpp LINKS troupe_runtime troupe_storage)

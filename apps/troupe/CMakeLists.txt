@@ -1,5 +1,5 @@
 # Flags, the environment and the configuration file, as plain values.
-troupe_library(troupe_options COLD
+troupe_library(troupe_options QUICK
   SOURCES flags/*.cpp options/*.cpp
     ALONE options/checks.cpp options/discovery_options.cpp flags/relay_flags.cpp options/relay_options.cpp
       options/transport_security.cpp
@@ -23,6 +23,12 @@ file(GLOB main_sources CONFIGURE_DEPENDS *.cpp discovery/*.cpp process/*.cpp)
 add_executable(troupe ${main_sources} ${version_source})
 add_dependencies(troupe troupe_git_commit)
 target_compile_options(troupe PRIVATE ${TROUPE_WARNINGS} ${TROUPE_COLD_OPTIMIZATION})
-target_link_libraries(troupe PRIVATE troupe_options troupe_relay troupe_node_allocator troupe_console_files
-  PkgConfig::troupe_systemd ${CMAKE_DL_LIBS})
+target_link_libraries(troupe PRIVATE troupe_options troupe_relay troupe_client_core troupe_node_allocator
+  troupe_console_files PkgConfig::troupe_systemd ${CMAKE_DL_LIBS})
+# The linker keeps the first copy of each template. Objects precede libraries, so that is an optimized one.
+if(TROUPE_COLD_OPTIMIZATION)
+  foreach(name api edge raft peer apply storage_host read lease watch storage auth net scheduler client_transport)
+    target_link_libraries(troupe PRIVATE $<TARGET_OBJECTS:troupe_${name}>)
+  endforeach()
+endif()
 install(TARGETS troupe)

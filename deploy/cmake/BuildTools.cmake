@@ -68,11 +68,13 @@ endif()
 
 # Flags that lower the optimization level of an optimized build. They follow the flags of the preset.
 set(TROUPE_COLD_OPTIMIZATION)
+set(TROUPE_QUICK_OPTIMIZATION)
 set(TROUPE_TEST_OPTIMIZATION)
 if(CMAKE_CXX_FLAGS MATCHES "-O2")
   set(TROUPE_TEST_OPTIMIZATION -O0)
   if(TROUPE_COLD)
     set(TROUPE_COLD_OPTIMIZATION -O1)
+    set(TROUPE_QUICK_OPTIMIZATION -Og)
   endif()
 endif()
 
@@ -101,12 +103,12 @@ function(troupe_sources name)
   endforeach()
 endfunction()
 
-# troupe_library(NAME [ACTORS] [COLD] [SOURCES arguments of troupe_sources] LINKS target...)
+# troupe_library(NAME [ACTORS] [COLD | QUICK] [SOURCES arguments of troupe_sources] LINKS target...)
 # A static library whose includes are written from the root of the source tree. Without SOURCES: an interface library.
-# ACTORS: CAF's headers are precompiled too. COLD: not on the path of a put, a range or a watch event, so TROUPE_COLD
-# compiles it with -O1, which takes a third less time.
+# ACTORS: CAF's headers are precompiled too. COLD and QUICK: not on a member's path of a put, a range or a watch event.
+# TROUPE_COLD compiles the former with -O1, and the latter, for which the first ./deploy/run waits, with -Og.
 function(troupe_library name)
-  cmake_parse_arguments(ARG "ACTORS;COLD" "" "SOURCES;LINKS" ${ARGN})
+  cmake_parse_arguments(ARG "ACTORS;COLD;QUICK" "" "SOURCES;LINKS" ${ARGN})
   if(ARG_SOURCES)
     add_library(${name} STATIC)
     troupe_sources(${name} ${ARG_SOURCES})
@@ -117,10 +119,12 @@ function(troupe_library name)
       set(headers troupe_actor_headers)
     endif()
     # g++ uses the optimization level of the precompiled header, whatever the command line says.
-    if(ARG_COLD AND TROUPE_COLD_OPTIMIZATION)
-      target_compile_options(${name} PRIVATE ${TROUPE_COLD_OPTIMIZATION})
-      string(APPEND headers _cold)
-    endif()
+    foreach(kind COLD QUICK)
+      if(ARG_${kind} AND TROUPE_${kind}_OPTIMIZATION)
+        target_compile_options(${name} PRIVATE ${TROUPE_${kind}_OPTIMIZATION})
+        string(APPEND headers ${TROUPE_${kind}_OPTIMIZATION})
+      endif()
+    endforeach()
     target_precompile_headers(${name} REUSE_FROM ${headers})
   else()
     add_library(${name} INTERFACE)
