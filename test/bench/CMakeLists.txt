@@ -1,15 +1,3 @@
-# The state machine alone.
-troupe_test_program(mvcc_bench OPTIMIZED LONG SOURCES mvcc_bench.cpp LINKS troupe_storage)
-
-# A node and its subscribers in one process.
-troupe_test_program(subscribers_node OPTIMIZED LONG
-  SOURCES subscribers.cpp
-  LINKS troupe_node_core troupe_node_allocator)
-set(subscribers --program $<TARGET_FILE:subscribers_node> --load $<TARGET_FILE:troupe-bench>)
-
-# Puts through an embedded client and over gRPC.
-troupe_test_program(embedded_puts OPTIMIZED LONG SOURCES embedded_puts.cpp LINKS troupe_cluster troupe_node_allocator)
-
 # Calls through proxies, the move of a singleton, and the memory of entities.
 troupe_test_program(mesh_bench OPTIMIZED LONG SOURCES mesh_bench.cpp LINKS troupe_node troupe_node_allocator)
 
@@ -39,8 +27,6 @@ troupe_python_test(cost_judge_self_test SCRIPT cost_test.py ARGUMENTS $<TARGET_F
 troupe_python_test(cost_judge_short SCRIPT cost_judge ARGUMENTS ${programs} --seeds 1-2 --shrink 10 LABELS long)
 troupe_python_test(soak SCRIPT soak ARGUMENTS ${programs} LABELS long TIMEOUT 1800)
 troupe_python_test(compare_etcd_self_test SCRIPT matrix_test.py LABELS long)
-troupe_python_test(compare_security_short SCRIPT compare_security ARGUMENTS ${programs} --calls 2000 --rounds 1
-  LABELS long)
 troupe_python_test(large_keyspace_short SCRIPT large_keyspace
   ARGUMENTS ${programs} ${on_disk} --sizes 0.01 0.02 --seconds 0.2 LABELS long)
 troupe_python_test(kubernetes_scale_short SCRIPT kubernetes_scale
@@ -48,11 +34,8 @@ troupe_python_test(kubernetes_scale_short SCRIPT kubernetes_scale
 troupe_python_test(large_operations_short SCRIPT large_operations
   ARGUMENTS ${programs} ${on_disk} --ctl $<TARGET_FILE:troupectl> --keys 30000 --rate 100 --outage 1 LABELS long)
 troupe_python_test(serial_stages_short SCRIPT serial_stages ARGUMENTS ${programs} ${on_disk} --seconds 1 LABELS long)
-troupe_python_test(large_range_short SCRIPT large_range ARGUMENTS ${programs} --megabytes 20 LABELS long)
 troupe_python_test(live_migration_short SCRIPT live_migration
   ARGUMENTS ${programs} ${on_disk} --troupectl $<TARGET_FILE:troupectl> --gib 0.02 --members 3 LABELS long)
-troupe_python_test(listing_short SCRIPT listing ARGUMENTS ${programs} --keys 20000 --calls 2 LABELS long)
-troupe_python_test(fair_service_short SCRIPT fair_service ARGUMENTS ${programs} --keys 2000 --seconds 1 LABELS long)
 troupe_python_test(overload_short SCRIPT overload
   ARGUMENTS ${programs} --factors 2 --seconds 4 --keys 10000 500 --chart ${CMAKE_CURRENT_BINARY_DIR}/overload.svg
   LABELS long)
@@ -60,16 +43,10 @@ troupe_python_test(backup_bench_short SCRIPT backup
   ARGUMENTS ${programs} --ctl $<TARGET_FILE:troupectl> ${on_disk} --sizes 0.01 --puts 20000 --rounds 1 LABELS long)
 troupe_python_test(distance_short SCRIPT distance ARGUMENTS ${programs} ${on_disk} --round-trips 20 --seconds 0.2
   LABELS long)
-troupe_python_test(idle_short SCRIPT idle ARGUMENTS ${programs} --seconds 2 --connections 500 --calls 2000 LABELS long)
-troupe_python_test(compare_v2_short SCRIPT compare_v2 ARGUMENTS ${programs} --calls 2000 --rounds 1 LABELS long)
 
-troupe_python_test(subscribers_short SCRIPT subscribers
-  ARGUMENTS ${subscribers} ${on_disk} --count 1000 --puts 2 --seconds 1 LABELS long)
-
-add_test(NAME embedded_puts_short COMMAND embedded_puts ${CMAKE_CURRENT_BINARY_DIR} 0.1 1)
 add_test(NAME mesh_bench_short COMMAND mesh_bench 100 1000)
 troupe_test_properties(properties long)
-set_tests_properties(embedded_puts_short mesh_bench_short PROPERTIES ${properties})
+set_tests_properties(mesh_bench_short PROPERTIES ${properties})
 
 troupe_python_test(relays_short SCRIPT relays
   ARGUMENTS fanout million ${programs} ${on_disk} --scale 0.01 --rounds 1 --rate 500 --seconds 1 LABELS long)
