@@ -23,7 +23,6 @@ find_package(PkgConfig QUIET)
 
 if(TROUPE_TESTS)
   string(APPEND advice ", with the argument test/packages-unit.txt")
-  troupe_find_package(benchmark::benchmark benchmark)
   troupe_find_package(GTest::gmock GTest)
   troupe_find_program(GRPC_CPP_PLUGIN grpc_cpp_plugin)
   # pkgconf 1.8 walks every path through Abseil's modules, which takes over 10 s. This depth reaches all of them.

@@ -19,9 +19,6 @@ foreach(bug none last-level blob-collection)
 endforeach()
 set_property(TEST store_walk_none PROPERTY PASS_REGULAR_EXPRESSION " [1-9][0-9]*\nblob files: [0-9]+ flushed, [1-9]")
 
-find_package(benchmark REQUIRED)
-troupe_test_program(raft_log_bench OPTIMIZED LONG SOURCES raft_log_bench.cpp LINKS troupe_storage benchmark::benchmark)
-
 troupe_test_program(split_tables SOURCES split_tables*.cpp LINKS troupe_storage)
 
 # A server process on corrupt files, on a full disk, and during maintenance.
