@@ -1,13 +1,16 @@
 """Everything that a single-member server stores, read through the client API as plain JSON values."""
 
+import base64
+import json
 import pathlib
 import queue
 import subprocess
 import sys
+import urllib.request
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
 
-from auth_client import Caller
+from auth_client import Caller, password_of
 from deadlines import PATIENCE_SECONDS
 from etcd_api import Client
 from google.protobuf.json_format import MessageToDict
@@ -117,6 +120,19 @@ def read_release_contents(api, server, level):
             contents["quotas"] = [MessageToDict(each) for each in root.call("Keys/ListQuotas").quotas]
             contents["authors"] = [MessageToDict(each) for each in root.call("Keys/Log", range_end=b"\0").entries]
     return contents
+
+
+def v2_call(server, method, path, body=None):
+    """Calls /v2/keys as root. Leaves out the remaining time of nodes."""
+    login = base64.b64encode(f"root:{password_of('root')}".encode()).decode()
+    request = urllib.request.Request(f"{server.url}/v2/keys/{path}", body, {"Authorization": f"Basic {login}"},
+                                     method=method)
+    with urllib.request.urlopen(request, timeout=PATIENCE_SECONDS) as response:
+        return json.load(response, object_hook=lambda fields: {name: fields[name] for name in fields.keys() - {"ttl"}})
+
+
+def read_v2_keys(server):
+    return v2_call(server, "GET", "?recursive=true&sorted=true")
 
 
 def pair_with_witness(command, directory, arguments=()):

@@ -26,15 +26,17 @@ from contents import (
     read_contents,
     read_release_contents,
     read_secured_contents,
+    read_v2_keys,
     restore,
 )
 
 from auth_client import API, DENIED, LOGIN_FAILED, NO_USER, OK, Caller, password_of
 from etcd_api import supported_feature_level
 from server_process import Cluster, Server, wait_until
-from witness_state import await_witness
+from witness_state import WITNESS_KEY, await_witness
 
-PAIR_RELEASES = "0.4", "0.5", "0.6"
+PAIR_RELEASES = "0.4", "0.5", "0.5_half_upgraded", "0.6"
+UNAPPLIED_RELEASES = "0.3", "0.6"
 FLAGS = [
     *QUICK_ELECTION,
     "--feature-gates=InitialCorruptCheck=true",
@@ -129,10 +131,11 @@ class OldData(unittest.TestCase):
         restore(PROGRAMS.troupectl, self.server.directory / "backup.db", self.server, "--as-is")
         self.check_with_auth()
 
-    def check_release(self, server, name):
+    def check_release(self, server, name, ignored=()):
         level = self.expected["level"]
         wait_until(lambda: server.metric("troupe_cluster_feature_level") == supported_feature_level(), "the new level")
-        self.assertEqual(read_release_contents(API, server, level), self.expected[name])
+        blank = dict.fromkeys(ignored)
+        self.assertEqual(read_release_contents(API, server, level) | blank, self.expected[name] | blank)
         if level >= QUOTA_AND_AUTHOR_LEVEL:
             with Caller(server) as anonymous:
                 self.assertIn("space exceeded", anonymous.login("root").status("KV/Put", key=b"limited/a/2"))
@@ -153,6 +156,27 @@ class OldData(unittest.TestCase):
                             self.check_release(holder, "killed")
                             with Connection(API, stale, "root") as store:
                                 self.assertEqual(read_contents(store)["hashes"], self.expected["killed"]["hashes"])
+                    with Connection(API, witness) as store:
+                        record = store.call("KV/Range", key=WITNESS_KEY.encode()).kvs[0].value
+                    self.assertTrue(record.startswith(b"troupe-witness-2 "), record)
+
+    def test_replays_entries_by_the_rules_of_their_feature_level(self):
+        for release in UNAPPLIED_RELEASES:
+            with self.subTest(release):
+                self.unpack(f"unapplied_{release}")
+                with Server(PROGRAMS.troupe, self.server.directory, [*FLAGS, "--enable-v2"]) as server:
+                    self.check_release(server, "killed")
+                    self.assertEqual(read_v2_keys(server), self.expected["v2"])
+
+    def test_restores_a_backup_with_v2_keys(self):
+        for release in UNAPPLIED_RELEASES:
+            with self.subTest(release):
+                self.unpack(f"unapplied_{release}")
+                server = Server(PROGRAMS.troupe, self.server.directory / "restored", [*FLAGS, "--enable-v2"])
+                restore(PROGRAMS.troupectl, self.server.directory / "backup.db", server, "--as-is")
+                with server:
+                    self.check_release(server, "killed", ignored=("cluster_id", "member_id", "members"))
+                    self.assertEqual(read_v2_keys(server), self.expected["v2"])
 
     def test_restores_the_backup_of_a_pair(self):
         for release in PAIR_RELEASES:
