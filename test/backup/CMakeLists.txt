@@ -6,7 +6,7 @@ foreach(library clock_offset limited_volume)
   target_compile_options(${library} PRIVATE ${TROUPE_WARNINGS} -fno-sanitize=all)
 endforeach()
 
-troupe_python_test(backup_run SCRIPT run_test.py ARGUMENTS ${programs} Run WAITS COST 10)
+troupe_python_test(backup_run SCRIPT run_test.py ARGUMENTS ${programs} Run FormatOne WAITS COST 10)
 troupe_python_test(backup_restore SCRIPT restore_test.py ARGUMENTS ${programs} Restore WAITS COST 5)
 troupe_python_test(restore_beside_clients SCRIPT running_clients_test.py ARGUMENTS ${programs} Sample Recovery WAITS COST 20)
 troupe_python_test(restore_beside_clients_long SCRIPT running_clients_test.py ARGUMENTS ${programs} Long
@@ -16,7 +16,7 @@ troupe_python_test(live_directory SCRIPT volume_test.py ARGUMENTS ${programs} Li
 troupe_python_test(backup_export SCRIPT ways_out_test.py ARGUMENTS ${programs} Export WAITS)
 troupe_python_test(lost_region SCRIPT ways_out_test.py ARGUMENTS ${programs} LostRegion WAITS COST 10)
 troupe_python_test(backup_run_long SCRIPT run_test.py ARGUMENTS ${programs} LongRun LABELS long)
-troupe_python_test(backup_of_b4b2afb SCRIPT run_test.py ARGUMENTS ${programs} Release LABELS release SERIAL TIMEOUT 7200)
+troupe_python_test(backup_of_previous SCRIPT run_test.py ARGUMENTS ${programs} Release LABELS release SERIAL TIMEOUT 7200)
 troupe_python_test(backup_second_etcd SCRIPT ../judge/second_etcd.py
   ARGUMENTS ${CMAKE_CURRENT_SOURCE_DIR}/run_test.py ${programs} -k follows_etcd -k bases_taken LABELS release)
 troupe_python_test(backup_every_file_damaged SCRIPT restore_test.py ARGUMENTS ${programs} EveryFile
@@ -40,7 +40,6 @@ troupe_python_test(backup_moments SCRIPT moments_test.py ARGUMENTS ${programs} M
 troupe_python_test(backup_moments_long SCRIPT moments_test.py ARGUMENTS ${programs} LongMoments LABELS long)
 troupe_python_test(backup_protection SCRIPT protection_test.py ARGUMENTS ${programs} Protection WAITS COST 10)
 troupe_python_test(backup_protection_long SCRIPT protection_test.py ARGUMENTS ${programs} LongProtection LABELS long)
-troupe_python_test(backup_of_a849d676 SCRIPT run_test.py ARGUMENTS ${programs} FormatOne LABELS release SERIAL TIMEOUT 7200)
 troupe_python_test(backup_encryption SCRIPT encryption_test.py ARGUMENTS ${programs} Encryption WAITS COST 10)
 troupe_python_test(backup_merging SCRIPT merging_test.py ARGUMENTS ${programs} Merging COST 10)
 troupe_python_test(backup_encryption_s3 SCRIPT encryption_test.py ARGUMENTS ${programs} OnMinio -v LABELS release TIMEOUT 900)

@@ -1,24 +1,29 @@
 """`troupectl backup run`: resuming, gaps, timelines, other writers, expiry and etcd."""
 
+import json
 import os
 import re
 import shutil
 import signal
 import socket
+import subprocess
 import sys
 import urllib.request
 from pathlib import Path
 
-from backup_case import TROUPE, YEAR_SECONDS, BackupCase, SteppedClock, main
+from backup_case import TROUPE, BackupCase, main
 
 # isort: split
 from auth_client import password_of
 from random_history import ALL_KEYS, RandomHistory, observe
 from deadlines import PATIENCE_SECONDS
-from server_process import Cluster, free_port, wait_until
+from server_process import Cluster, Server, free_port, wait_until
 
 sys.path.insert(1, str(Path(__file__).resolve().parents[1] / "upgrade"))
 import previous_release
+
+# test/upgrade/make_fixtures describes it.
+FORMAT_1_FIXTURE = Path(__file__).resolve().parents[1] / "upgrade/fixtures/continuous.tar.xz"
 
 
 def keys_and_leases(client):
@@ -242,8 +247,8 @@ class LongRun(BackupCase):
 
 
 class Release(BackupCase):
-    def test_follows_a_release_without_the_change_feed_through_its_upgrade(self):
-        (member,) = self.cluster(str(previous_release.build("b4b2afb") / "troupe"), "old", 1)
+    def test_follows_the_previous_release_through_its_upgrade(self):
+        (member,) = self.cluster(str(previous_release.build() / "troupe"), "old", 1)
         self.start(member)
         recorder = self.record([member])
         for lease in (1, 2):
@@ -252,7 +257,7 @@ class Release(BackupCase):
             client.call("Lease/LeaseGrant", ID=lease, TTL=5000)
             client.call("KV/Put", key=b"leased%d" % lease, lease=lease)
             recorder.sync()
-            self.assertEqual(keys_and_leases(self.caller(self.restored())), keys_and_leases(client))
+            self.assertEqual(keys_and_leases(self.caller(self.restored("--as-is"))), keys_and_leases(client))
             member.kill()
             member._command = [TROUPE]
             self.start(member)
@@ -261,33 +266,22 @@ class Release(BackupCase):
 
 
 class FormatOne(BackupCase):
-    def test_continues_and_restores_a_backup_of_a849d676_whose_clock_was_ahead(self):
-        release = previous_release.build("a849d676")
-        (member,) = self.cluster(str(release / "troupe"), "old", 1)
-        self.start(member)
-        clock = SteppedClock(self.home / "clock", str(release / "troupectl"))
-        recorder = self.record([member], "--interval=200ms", command=clock.command)
-        history = RandomHistory(self.caller(member), 3)
-        history.write(30, auth=False)
-        self.put(member, b"old")
-        old = recorder.mark()
-        history.write(30, auth=False)
-        clock.set_offset(YEAR_SECONDS)
-        ahead = self.put(member, b"ahead")
-        wait_until(lambda: recorder.metric("revision") == ahead, recorder.log)
-        recorder.kill()
-
-        recorder = self.record([member], "--base-interval=300ms", "--keep=3650d")
+    def test_continues_and_restores_a_backup_whose_clock_was_ahead(self):
+        subprocess.run(["tar", "--no-same-owner", "-xJf", FORMAT_1_FIXTURE, "-C", self.home], check=True)
+        written = json.loads((self.home / "contents.json").read_text())
+        self.location = self.home / "member/backup"
+        member = self.enterContext(Server(TROUPE, self.home / "member"))
+        recorder = self.record([member], "--base-interval=300ms", "--keep=36500d")
         recorder.wait_for_log("stored a base")
         self.put(member, b"new")
         new = recorder.mark()
-        history.write(30, auth=False)
+        RandomHistory(self.caller(member), 3).write(30, auth=False)
         recorder.stop()
-        self.assertEqual([span["first_revision"] < ahead for span in self.spans()], [True])
+        self.assertEqual([span["first_revision"] < written["ahead_revision"] for span in self.spans()], [True])
         self.backup("verify")
         self.assertEqual(observe(self.caller(self.restored("--as-is")), 0), observe(self.caller(member), 0))
         self.assertEqual(self.value(self.restored(f"--time={new}")), b"new")
-        self.assertEqual(self.value(self.restored(f"--time={old}")), b"old")
+        self.assertEqual(self.value(self.restored(f"--time={written['old_time']}")), b"old")
 
 
 if __name__ == "__main__":

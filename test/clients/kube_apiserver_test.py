@@ -160,7 +160,7 @@ class RollingRestarts(ApiServerCase):
 
 class Upgrade(ApiServerCase):
     def setUp(self):
-        self.program = str(previous_release.build("1493b2a5") / "troupe")
+        self.program = str(previous_release.build() / "troupe")
         super().setUp()
 
     def test_fails_no_update_and_loses_no_event(self):

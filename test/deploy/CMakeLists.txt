@@ -9,13 +9,13 @@ troupe_python_test(container_settings SCRIPT container_settings_test.py
 troupe_python_test(kubernetes_kustomize SCRIPT kustomize_test.py ARGUMENTS $<TARGET_FILE:troupe> $<TARGET_FILE:troupectl>
   LABELS long TIMEOUT 2400 SERIAL DOWNLOADS)
 troupe_python_test(helm_chart SCRIPT chart_test.py LABELS long)
-foreach(cases Lifecycle Updates Reinstall Security Zones Pair Mistakes Outdated Previous)
+foreach(cases Lifecycle Updates Reinstall Security Zones Pair Mistakes Previous)
   string(TOLOWER helm_${cases} name)
   troupe_python_test(${name} SCRIPT helm_test.py ARGUMENTS $<TARGET_FILE:troupe> $<TARGET_FILE:troupectl> ${cases}
     LABELS long TIMEOUT 2400 SERIAL DOWNLOADS)
 endforeach()
 # The first run builds the release from git history.
-set_tests_properties(helm_outdated helm_previous PROPERTIES TIMEOUT 7200)
+set_tests_properties(helm_previous PROPERTIES TIMEOUT 7200)
 
 # image_from_source compiles the programs again, inside the image. The other tests run the image of image_build.
 set(image ${CMAKE_CURRENT_BINARY_DIR}/image)

@@ -454,19 +454,17 @@ class Mistakes(Chart):
         self.assert_writes_survive()
 
 
-class EarlierRelease(Chart):
-    """Starts from the chart and the programs of the release at COMMIT."""
-
-    COMMIT = None
+class Previous(Chart):
+    """Starts from the chart and the programs of the previous release."""
 
     @classmethod
     def setUpClass(cls):
-        programs = previous_release.build(cls.COMMIT)
+        programs = previous_release.build()
         cls.node.load_image(container_image.make_archive(cls.node.testbed.directory / "previous", programs / "troupe",
                                                          programs / "troupectl", "localhost/troupe:previous"))
         with tempfile.TemporaryDirectory() as directory:
             subprocess.run(["tar", "-x", "-C", directory], check=True,
-                           input=subprocess.check_output(["git", "-C", ROOT, "archive", cls.COMMIT, "deploy"]))
+                           input=previous_release.git_output("archive", previous_release.COMMIT, "deploy"))
             cls.node.copy_in(f"{directory}/deploy/helm/troupe", "/root/previous")
 
     def install_previous(self):
@@ -474,19 +472,6 @@ class EarlierRelease(Chart):
         self.shell(INSTALL.replace("deploy/helm/troupe", "/root/previous"))
         self.start_writer()
         return self.wait_for_members(self.values.get("replicas", 3))
-
-
-class Outdated(EarlierRelease):
-    COMMIT = "9f5564c5"
-
-    def test_the_restore_script_refuses_a_chart_that_cannot_restore(self):
-        self.install_previous()
-        self.assert_refused(RESTORE_BACKUP, "upgrade it first")
-        self.assert_writes_survive()
-
-
-class Previous(EarlierRelease):
-    COMMIT = "1493b2a5"
 
     def assert_upgrades_in_place(self, founded):
         def objects():

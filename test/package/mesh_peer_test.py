@@ -59,19 +59,13 @@ class Mesh(unittest.TestCase):
 
 class Releases(Mesh):
     def test_an_upgrade_and_a_rollback_lose_no_count(self):
-        for release in "9f5564c5", "1493b2a5", "e4f31676":
-            with self.subTest(release):
-                self.upgrade_and_roll_back(release)
-
-    def upgrade_and_roll_back(self, release):
-        self.counts.clear()
-        build = previous_release.ROOT / f"build/previous-release/mesh_peer-{release}"
-        source = previous_release.extract(release, build / "source")
+        build = previous_release.HOME / "mesh_peer"
+        source = previous_release.extract(build / "source")
         subprocess.run(["cmake", "-S", HERE / "mesh_peer", "-B", build, "-G", "Ninja", f"-DTROUPE_SOURCE={source}"],
                        check=True)
         subprocess.run(["cmake", "--build", build], check=True)
         programs = {"old": build / "mesh_peer", "new": MESH_PEER}
-        self.store = self.enterContext(Server(TROUPE, self.directory / release)).url
+        self.store = self.enterContext(Server(TROUPE, self.directory / "store")).url
         name, running = "old", self.start([programs["old"]], "old")
         self.wait_for_owners(running, name)
         for next_name in ("new", "old"):
@@ -79,7 +73,7 @@ class Releases(Mesh):
             self.wait_for_owners(running, name, next_name)
             self.wait_for_owners(joined, name, next_name)
             self.assertEqual([row["state"] for row in self.rows()], ["ready", "ready"])
-            # The running process is older, so it has the singleton. An old release cannot read an infinity.
+            # The running process is older, so it has the singleton. The old release cannot read an infinity.
             self.assertEqual(self.ask(joined, "1/4"), "0.25\n")
             self.assertRegex(self.ask(joined, "1/inf" if name == "old" else "1/0"), "^failed")
             self.stop(running)

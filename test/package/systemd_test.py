@@ -59,11 +59,6 @@ def settings(name, text):
     return re.findall(r"`(\w+=[^`]+)`", row)
 
 
-def with_dynamic_user(unit):
-    """Returns a unit as releases before 0.4 had it."""
-    return re.sub(r"\nUser=.*(\nGroup=.*)?", "\nDynamicUser=yes", unit)
-
-
 class Host(SystemdHost):
     def as_written(self, name, text):
         return self.shell("cd /root\n" + block(name, text), env={"SUDO_EDITOR": "true"})
@@ -181,16 +176,11 @@ class Packages(Case):
         self.assertEqual(host.journal("troupe-backup").count("stored a base"), 1)
 
     def earlier_packages(self):
-        """Repacks the packages as 0.3 had them: the units in /lib, and the backup's with a dynamic user."""
+        """Repacks the packages with a lower version."""
         for name in ("troupe-server", "troupectl"):
             tree = self.testbed.directory / name
             run("dpkg-deb", "--raw-extract", deb(name), tree)
             run("sed", "-i", "s/^Version: .*/Version: 0.1.0-1/", tree / "DEBIAN/control")
-            (tree / "usr/lib").rename(tree / "lib")
-            if name == "troupectl":
-                run("rm", "postinst", "prerm", "postrm", cwd=tree / "DEBIAN")
-                unit = tree / "lib/systemd/system/troupe-backup.service"
-                unit.write_text(with_dynamic_user(unit.read_text()))
             run("dpkg-deb", "-Znone", "--build", tree)
             yield self.testbed.directory / f"{name}.deb"
 
@@ -240,21 +230,6 @@ class Source(Case):
         host.ctl("put", "greeting", "hello")
         host.reboot()
         self.assert_serves_and_backs_up(host)
-
-    def test_upgrade_from_dynamic_users(self):
-        host = self.source_host()
-        host.run("rm", "/usr/local/lib/sysusers.d/troupe.conf")
-        for unit in UNITS:
-            host.write(f"/usr/local/lib/systemd/system/{unit}.service",
-                       with_dynamic_user((ROOT / f"deploy/{unit}.service").read_text()))
-        host.systemctl("enable", "--now", *UNITS)
-        host.ctl("put", "greeting", "hello")
-        host.wait_for_backup()
-        self.assertTrue(host.exists("/var/lib/private/troupe/identity"))
-        host.run("cp", "-r", "--remove-destination", "/source/.", "/usr/local")
-        host.as_written("../../CHANGELOG.md", "systemd-sysusers")
-        self.assert_serves_and_backs_up(host)
-        self.assertEqual(host.journal("troupe-backup").count("stored a base"), 1)
 
 
 class Restores(Case):

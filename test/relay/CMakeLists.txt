@@ -14,7 +14,7 @@ troupe_python_test(relay_clients_with_etcd SCRIPT clients_test.py ARGUMENTS ${tr
 troupe_python_test(relay_fan_out SCRIPT fan_out_test.py ARGUMENTS ${troupe} $<TARGET_FILE:troupe-bench> COST 10)
 troupe_python_test(relay_keep_alive SCRIPT keep_alive_test.py ARGUMENTS ${troupe} Quick WAITS)
 troupe_python_test(relay_keep_alive_long SCRIPT keep_alive_test.py ARGUMENTS ${troupe} Long LABELS long SERIAL)
-troupe_python_test(relay_keep_alive_to_b4b2afb SCRIPT keep_alive_test.py ARGUMENTS ${troupe} Release LABELS release SERIAL TIMEOUT 7200)
+troupe_python_test(relay_keep_alive_to_previous SCRIPT keep_alive_test.py ARGUMENTS ${troupe} Release LABELS release SERIAL TIMEOUT 7200)
 troupe_python_test(watch_resume SCRIPT resume_test.py ARGUMENTS ${troupe} COST 15)
 troupe_python_test(relay_memory SCRIPT memory_test.py ARGUMENTS ${troupe} Accounting COST 15)
 troupe_python_test(relay_memory_long SCRIPT memory_test.py ARGUMENTS ${troupe} ResidentSet LABELS long TIMEOUT 900)

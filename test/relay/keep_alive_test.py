@@ -172,15 +172,8 @@ class Long(Sharing):
 
 
 class Release(Sharing):
-    def setUp(self):
-        super().setUp()
-        self.old = str(previous_release.build("b4b2afb") / "troupe")
-
-    def test_an_older_member_checks_each_caller(self):
-        self.check_permissions(self.enterContext(Server(self.old, self.directory / "old", FAST)))
-
     def test_a_stream_survives_in_a_mixed_cluster(self):
-        cluster = founding(3, self.old, self.directory)
+        cluster = founding(3, str(previous_release.build() / "troupe"), self.directory)
         cluster[0]._command = [TROUPE]
         self.enterContext(cluster)
         self.connect(cluster.leader()).call("Lease/LeaseGrant", ID=1, TTL=3600)

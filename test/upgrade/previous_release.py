@@ -1,11 +1,9 @@
 #!/usr/bin/env python3
-"""Builds `troupe` and `troupectl` of a release from git history, once, and prints their directory.
-
-Usage: previous_release.py COMMIT
-"""
+"""Builds `troupe` and `troupectl` of the previous release from git history, once, and prints their directory."""
 
 import os
 import pathlib
+import re
 import shutil
 import subprocess
 import sys
@@ -15,8 +13,8 @@ sys.path.insert(1, str(ROOT / "test/faults"))
 
 import namespaces
 
-# The highest feature level of each release.
-FEATURE_LEVELS = {"6dc6fa1": 0, "b4b2afb": 3, "a849d676": 4, "9f5564c5": 6, "1493b2a5": 8, "e4f31676": 9}
+COMMIT = (ROOT / "test/lint/last_release.txt").read_text().split()[-1]
+HOME = ROOT / "build/previous-release" / COMMIT[:8]
 PROGRAMS = ("troupe", "troupectl")
 
 
@@ -26,33 +24,42 @@ def fresh_directory(path):
     return path
 
 
-def extract(commit, source):
-    """Writes the files of a commit to a directory unless that exists, and returns it."""
-    if subprocess.run(["git", "-C", ROOT, "cat-file", "-e", commit], capture_output=True, check=False).returncode:
-        namespaces.skip(f"commit {commit} is not in this clone; run git fetch --unshallow")
+def git_output(*arguments):
+    """Skips the test if this clone lacks the release."""
+    if subprocess.run(["git", "-C", ROOT, "cat-file", "-e", COMMIT], capture_output=True, check=False).returncode:
+        namespaces.skip(f"commit {COMMIT} is not in this clone; run git fetch --unshallow")
+    return subprocess.check_output(["git", "-C", ROOT, *arguments])
+
+
+def feature_level():
+    """The highest level that the release supports."""
+    header = git_output("show", f"{COMMIT}:messages/feature_level.hpp")
+    return int(re.search(rb"supported_feature_level = (\d+);", header)[1])
+
+
+def extract(source):
+    """Writes the files of the release to a directory unless that exists, and returns it."""
     if not source.exists():
         partial = fresh_directory(source.with_name("partial"))
-        archive = subprocess.run(["git", "-C", ROOT, "archive", commit], stdout=subprocess.PIPE, check=True).stdout
-        subprocess.run(["tar", "-x", "-C", partial], input=archive, check=True)
+        subprocess.run(["tar", "-x", "-C", partial], input=git_output("archive", COMMIT), check=True)
         partial.rename(source)
     return source
 
 
-def build(commit):
+def build():
     """Returns the directory that holds the programs. An interrupted build is resumed."""
-    home = ROOT / "build/previous-release" / commit
-    binaries = home / "bin"
+    binaries = HOME / "bin"
     if binaries.exists():
         return binaries
-    source = extract(commit, home / "source")
+    source = extract(HOME / "source")
     # Without the ceiling the old programs would report the commit of the enclosing repository.
-    environment = {**os.environ, "GIT_CEILING_DIRECTORIES": str(home)}
+    environment = {**os.environ, "GIT_CEILING_DIRECTORIES": str(HOME)}
     tree = source / "build" / "release"
     # The tests need the release's formats and protocols, not its speed.
     options = ["-DTROUPE_TESTS=OFF", "-DCMAKE_CXX_FLAGS=-O0 -w"]
     subprocess.run(["cmake", "-S", source, "--preset", "release", *options], env=environment, check=True)
     subprocess.run(["cmake", "--build", tree, "--target", *PROGRAMS], env=environment, check=True)
-    partial = fresh_directory(home / "partial")
+    partial = fresh_directory(HOME / "partial")
     for program in PROGRAMS:
         shutil.copy(tree / "apps" / program / program, partial)
     partial.rename(binaries)
@@ -61,6 +68,4 @@ def build(commit):
 
 
 if __name__ == "__main__":
-    if len(sys.argv) != 2 or sys.argv[1] not in FEATURE_LEVELS:
-        sys.exit(f"{__doc__}COMMIT is one of: {', '.join(FEATURE_LEVELS)}")
-    print(build(sys.argv[1]))
+    print(build())

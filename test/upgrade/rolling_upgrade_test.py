@@ -1,15 +1,15 @@
 #!/usr/bin/env python3
-"""Upgrades three members of a previous release one at a time, under load.
+"""Upgrades three members of the previous release one at a time, under load.
 
 Usage:
-    rolling_upgrade_test.py --troupe PROGRAM --troupectl PROGRAM --checker PROGRAM --release COMMIT
+    rolling_upgrade_test.py --troupe PROGRAM --troupectl PROGRAM --checker PROGRAM
 
 The release is built from git history, unless --old-binaries names a directory with its `troupe` and `troupectl`.
 
 The load and the checks of the history, the watches and the leases are those of test/faults. On the way both
 releases lead and send each other a snapshot, the leader of each mix is killed, and one member is rolled back.
 No member may be quarantined, and no put may be applied twice.
-The feature level stays that of the release until the last upgrade; at level 0, changes of users and roles are refused.
+The feature level stays that of the release until the last upgrade.
 If the level then rises, the release is locked out. All members must store the same bootstrap id.
 Exit status: 0 passed, 1 failed, 77 no namespaces or no git history here (1 under CI).
 """
@@ -39,7 +39,6 @@ from server_process import Server, ServerFailed, wait_until
 
 LEVEL = "troupe_cluster_feature_level"
 NEW_LEVEL = supported_feature_level()
-AUTHOR_LEVEL = 8
 QUOTA = f"--quota-backend-bytes={256 << 20}"  # members keep a sixteenth of it as log
 FILLER_MIB = 100  # more than one log segment and that sixteenth
 STAGE_SECONDS = 4  # of load on each mix of releases; members compare state hashes once a second
@@ -60,8 +59,8 @@ class RollingUpgrade:
         self.old, self.old_troupectl = str(old / "troupe"), str(old / "troupectl")
         self.new, self.new_troupectl = new, new_troupectl
         self.upgraded = set()
-        # Members report only their version number. Below level 4 they report none, and show as an older release.
-        self.versions_differ = old_level < 4 or version_of(self.old) != version_of(self.new)
+        # Members report only their version number.
+        self.versions_differ = version_of(self.old) != version_of(self.new)
 
     def __call__(self, run):
         self.run, self.cluster, self.api = run, run.cluster, run.api
@@ -96,7 +95,7 @@ class RollingUpgrade:
             self.old_release_refuses_data(last, signal.SIGKILL)
         self.stage("all new")
         self.wait(lambda: not self.log_files(), "the segments to be renamed")
-        self.only_new_changes_have_authors(old_revision)
+        self.old_and_new_changes_have_authors(old_revision)
         run.must(self.common_bootstrap_id() == bootstrap_id, "the bootstrap id changed")
         if self.old_level == NEW_LEVEL:
             self.restart(first, self.old)
@@ -141,8 +140,6 @@ class RollingUpgrade:
                 quarantined = (member.data_dir / "quarantine").exists() or member.metric("troupe_state_quarantined")
                 self.run.must(not quarantined, f"{what}: {name} was quarantined\n{member.log_tail()}")
         self.nothing_is_applied_twice()
-        if level == 0:
-            self.auth_calls_are_refused()
         leader = self.cluster.leader()
         alarms = self.api.AlarmResponse.FromString(self.call(leader, "Maintenance/Alarm", self.api.AlarmRequest()))
         self.run.must(not alarms.alarms, f"{what}: {alarms}")
@@ -150,9 +147,8 @@ class RollingUpgrade:
         self.wait(lambda: len(self.cluster.hashes(revision)) == len(self.cluster.names), "HashKV of all members")
         hashes = self.cluster.hashes(revision)
         self.run.must(len(set(hashes.values())) == 1, f"{what}: hashes differ at revision {revision}: {hashes}")
-        if self.old_level > 0:  # the first release does not report its status to its peers
-            for name in self.cluster.names:
-                self.status_reports_versions(name, degraded)
+        for name in self.cluster.names:
+            self.status_reports_versions(name, degraded)
 
     def log_files(self, names=None):
         return [path for name in names or self.cluster.names for path in self.cluster[name].data_dir.glob("log/*.log")]
@@ -182,24 +178,13 @@ class RollingUpgrade:
 
         self.wait(reported, f"status at {name}")
 
-    def only_new_changes_have_authors(self, old_revision):
+    def old_and_new_changes_have_authors(self, old_revision):
         newest = self.cluster.status(self.cluster.leader()).header.revision
         for name in self.cluster.names:
-            for first, last, is_known in (1, old_revision, self.old_level >= AUTHOR_LEVEL), (newest - 5, 0, True):
+            for first, last in (1, old_revision), (newest - 5, 0):
                 with Caller(self.cluster[name]) as caller:
                     entries = caller.call("Keys/Log", range_end=b"\0", start_revision=first, end_revision=last).entries
-                self.run.must({each.author.ByteSize() > 0 for each in entries} == {is_known}, f"{name}: {entries}")
-
-    def auth_calls_are_refused(self):
-        requests = {
-            "UserAdd": self.api.AuthUserAddRequest(name="root", password="secret"),
-            "RoleAdd": self.api.AuthRoleAddRequest(name="role"),
-            "AuthEnable": self.api.AuthEnableRequest(),
-        }
-        for name in self.upgraded:
-            for method, request in requests.items():
-                text = self.cluster.call(name, f"Auth/{method}", request, 30.0).text
-                self.run.must(REFUSAL in text, f"{method} on {name}: {text!r}")
+                self.run.must({each.author.ByteSize() > 0 for each in entries} == {True}, f"{name}: {entries}")
 
     def auth_calls_work(self):
         """Auth stays off, because the load has no credentials."""
@@ -315,13 +300,12 @@ def main():
     parser.add_argument("--troupe", required=True, type=os.path.abspath)
     parser.add_argument("--troupectl", required=True, type=os.path.abspath)
     parser.add_argument("--checker", required=True, help="the program check_history")
-    parser.add_argument("--release", required=True, choices=previous_release.FEATURE_LEVELS)
     parser.add_argument("--old-binaries")
     parser.add_argument("--keep", help="directory for the history and the logs of a failed run")
     arguments = parser.parse_args()
-    old = pathlib.Path(arguments.old_binaries or previous_release.build(arguments.release)).resolve()
+    old = pathlib.Path(arguments.old_binaries or previous_release.build()).resolve()
+    old_level = previous_release.feature_level()
     namespaces.enter()
-    old_level = previous_release.FEATURE_LEVELS[arguments.release]
     upgrade = RollingUpgrade(old, old_level, arguments.troupe, arguments.troupectl)
     settings = Settings(server=[upgrade.old, QUOTA], checker=arguments.checker, timing=Timing(100, 1000))
     run = FaultRun(EtcdApi(), settings)

@@ -9,7 +9,7 @@ target_link_options(print_subscription PRIVATE -Wl,--as-needed) # the default, e
 troupe_python_test(unsent_output SCRIPT unsent_output_test.py ARGUMENTS $<TARGET_FILE:troupe>)
 troupe_python_test(remote_subscription SCRIPT remote_subscription_test.py
   ARGUMENTS $<TARGET_FILE:troupe> $<TARGET_FILE:print_subscription>)
-troupe_python_test(remote_subscription_to_6dc6fa1 SCRIPT remote_subscription_test.py
-  ARGUMENTS $<TARGET_FILE:troupe> $<TARGET_FILE:print_subscription> FirstRelease LABELS release SERIAL TIMEOUT 7200)
+troupe_python_test(remote_subscription_to_previous SCRIPT remote_subscription_test.py
+  ARGUMENTS $<TARGET_FILE:troupe> $<TARGET_FILE:print_subscription> PreviousRelease LABELS release SERIAL TIMEOUT 7200)
 troupe_python_test(watch_auth SCRIPT watch_auth_test.py ARGUMENTS $<TARGET_FILE:troupe>)
 troupe_python_test(watch_revisions SCRIPT revisions_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS)

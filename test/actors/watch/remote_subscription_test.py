@@ -13,7 +13,7 @@ sys.path[:0] = [str(pathlib.Path(__file__).resolve().parents[2] / folder) for fo
 import previous_release
 from auth_client import Caller
 from server_process import Server, free_port, wait_until
-from subscriber_process import COMPACTED, MALFORMED, TOO_MANY, SubscriberProcess
+from subscriber_process import COMPACTED, TOO_MANY, SubscriberProcess
 
 AS_PID_1 = ["unshare", "--map-root-user", "--pid", "--fork", "--kill-child"]
 
@@ -67,18 +67,15 @@ class RemoteSubscriptions(SubscriberCase):
         self.assertEqual([each.next() for each in subscribers], ["changed k"] * 2)
 
 
-class FirstRelease(SubscriberCase):
-    @classmethod
-    def setUpClass(cls):
-        cls.program = str(previous_release.build("6dc6fa1") / "troupe")
-
-    def test_serves_subscriptions_and_refuses_progress(self):
-        self.start(binary=self.program)
-        subscribers = [self.subscribe(), self.subscribe(user="alice", password="unused")]
-        self.assertEqual([each.next() for each in subscribers], ["started 1"] * 2)
-        self.assertEqual(self.subscribe(progress_ms=100).next(), MALFORMED)
+class PreviousRelease(SubscriberCase):
+    def test_serves_events_and_progress(self):
+        self.start(binary=str(previous_release.build() / "troupe"))
+        with_progress, without = self.subscribe(progress_ms=100), self.subscribe()
+        self.assertEqual([with_progress.next(), without.next()], ["started 1"] * 2)
+        revision = self.put(b"other")
+        wait_until(lambda: with_progress.next() == f"progress {revision}", "progress up to the put")
         self.put(b"k")
-        self.assertEqual([each.next() for each in subscribers], ["changed k"] * 2)
+        self.assertEqual(without.next(), "changed k")
 
 
 if __name__ == "__main__":

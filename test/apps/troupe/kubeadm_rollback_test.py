@@ -183,7 +183,7 @@ class Layout(RollbackCase):
 
 class FromRelease(RollbackCase):
     def test_the_first_upgrade_is_rolled_back_and_then_repeated(self):
-        old = str(previous_release.build("1493b2a5") / "troupe")
+        old = str(previous_release.build() / "troupe")
         member = self.enterContext(Cluster([self.single(old)]))[0]
         put(member, "a")
         self.back_up(member)

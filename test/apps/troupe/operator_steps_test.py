@@ -366,13 +366,7 @@ class Witness(Steps):
 
 class Upgrade(Steps):
     def test_pair_of_the_previous_release_upgrades_in_place_with_its_record(self):
-        self.assert_upgrades("1493b2a5", "troupe-witness-2 ")
-
-    def test_record_of_format_1_is_migrated_after_both_members_are_upgraded(self):
-        self.assert_upgrades("9f5564c5", "troupe-witness-1 ")
-
-    def assert_upgrades(self, release, record_format):
-        self.program = str(previous_release.build(release) / "troupe")
+        self.program = str(previous_release.build() / "troupe")
         witness = self.new_witness()
         members = self.pair(flag_for(witness))
         load = self.load(members)
@@ -385,10 +379,8 @@ class Upgrade(Steps):
         self.write(first)
         second.start()
         self.assert_survives_either(first, second)
-        self.assertTrue(self.record(witness).startswith(record_format))
         second.use([TROUPE])
         self.restart(second)
-        until(lambda: self.record(witness).startswith("troupe-witness-2 "), "a bound record")
         self.assert_survives_either(first, second)
         acknowledged = load.stop()
         self.assertGreater(acknowledged, 0)

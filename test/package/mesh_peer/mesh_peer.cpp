@@ -1,6 +1,6 @@
-// A process of a mesh, written against release 9f5564c5. It hosts counters. For each id on standard
-// input it prints the next count and the NAME of its owner, and for "1/NUMBER" the quotient that
-// a singleton returns. It leaves when the input ends.
+// A process of a mesh, which also builds against the previous release. It hosts counters. For each
+// id on standard input it prints the next count and the NAME of its owner, and for "1/NUMBER" the
+// quotient that a singleton returns. It leaves when the input ends.
 //
 // Usage: mesh_peer STORE_URL NAME LISTEN
 
