@@ -83,13 +83,18 @@ TEST(fault_script, prints_each_field_that_differs_from_its_default) {
 }
 
 TEST(fault_script, wrong_text_is_told_where_and_how) {
-  EXPECT_EQ(refusal("10 pause\nsoon cut"), "line 2: 'soon' is not a non-negative integer");
-  EXPECT_EQ(refusal("10"), "line 1: expected 'MILLISECONDS KIND [FIELD=NUMBER ...]'");
+  EXPECT_EQ(
+    refusal("10 pause\nsoon cut"),
+    "line 2: the time in milliseconds must be an integer from 0 to 1000000000000, not 'soon'");
+  EXPECT_EQ(refusal("10"), "line 1: expected MILLISECONDS KIND [FIELD=VALUE ...]");
   EXPECT_EQ(refusal("10 flood").substr(0, 29), "line 1: unknown fault 'flood'");
   EXPECT_EQ(refusal("10 cut noed=1"),
-            "line 1: 'noed=1' is not FIELD=NUMBER with a field of node, peer, lasts, amount, kept, "
-            "flips, lost, puts, scans, bytes");
-  EXPECT_EQ(refusal("10 cut node=-1"), "line 1: '-1' is not a non-negative integer");
+            "line 1: unexpected 'noed=1'; cut takes FIELD=VALUE with the fields node, peer, lasts, "
+            "amount, kept, flips, lost, puts, scans, bytes");
+  EXPECT_EQ(refusal("10 cut node=-1"),
+            "line 1: node must be an integer from 0 to 4294967295, not '-1'");
+  EXPECT_EQ(refusal("10 cut node").substr(0, 25), "line 1: unexpected 'node'");
+  EXPECT_EQ(refusal("10 cut node=1 node=2"), "line 1: node= is given twice");
 }
 
 } // namespace

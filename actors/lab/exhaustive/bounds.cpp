@@ -1,11 +1,8 @@
 #include "actors/lab/exhaustive/bounds.hpp"
 
-#include "actors/cli/value_text.hpp"
-#include "actors/sim/core/script_text.hpp"
+#include "actors/sim/core/script_fields.hpp"
 
-#include <algorithm>
 #include <fmt/format.h>
-#include <stdexcept>
 
 namespace troupe::lab::detail {
 
@@ -20,16 +17,13 @@ std::string print_bounds(const search_bounds& bounds, std::string_view separator
 
 search_bounds parse_bounds(const std::vector<std::string>& items) {
   search_bounds result;
-  for (const auto& item : items) {
-    const auto parts = sim::split_at(item, "=");
-    const auto* bound =
-      std::ranges::find_if(bound_fields, [&](const auto& each) { return each.first == parts[0]; });
-    const auto value =
-      parts.back() == "any" ? search_bounds::any : cli::parse_number<unsigned>(parts.back());
-    if (parts.size() != 2 || bound == bound_fields.end() || !value)
-      throw std::invalid_argument{"invalid bound '" + item + "'; write any of " + print_bounds({})};
-    result.*bound->second = *value;
-  }
+  std::vector<sim::script_field> fields;
+  fields.reserve(bound_fields.size());
+  for (const auto& [name, field] : bound_fields)
+    fields.push_back(
+      sim::number_field(name, result.*field, {.word = "any", .word_value = search_bounds::any}));
+  const std::vector<std::string_view> words{items.begin(), items.end()};
+  sim::read_fields({.at = {}, .kind = "--bounds", .fields = words}, fields);
   return result;
 }
 

@@ -1,12 +1,13 @@
 #include "actors/lab/exhaustive/schedule.hpp"
 
-#include "actors/cli/value_text.hpp"
 #include "actors/lab/core/state_checker.hpp"
 #include "actors/lab/core/step_progress.hpp"
-#include "actors/sim/core/script_text.hpp"
+#include "actors/lab/faults/script.hpp"
+#include "actors/sim/core/script_fields.hpp"
 
 #include <algorithm>
 #include <array>
+#include <climits>
 #include <deque>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -19,29 +20,22 @@ namespace {
 constexpr std::array<std::string_view, 6> step_names{"start",   "crash",     "timer",
                                                      "receive", "duplicate", "lose"};
 
-scheduled_step parse_step(const definition& experiment, const sim::script_entry& entry) {
-  const auto invalid = [] {
-    return std::invalid_argument{fmt::format(
-      "expected NODE {} [from=NODE] [index=N] [random=N,...]", fmt::join(step_names, "|"))};
+std::vector<sim::script_field> step_fields(const definition& experiment, scheduled_step& step) {
+  const auto read_random = [&](std::string_view list) {
+    for (const auto number : sim::split_at(list, ","))
+      step.random.push_back(static_cast<int>(
+        sim::parse_script_number("random", number, {.least = INT_MIN, .most = INT_MAX})));
   };
-  const auto required = [&](const auto& parsed) { return parsed ? *parsed : throw invalid(); };
-  const auto* kind = std::ranges::find(step_names, entry.kind);
-  if (kind == step_names.end())
-    throw invalid();
-  scheduled_step result{required(experiment.find_node(entry.at)),
-                        static_cast<step_kind>(kind - step_names.begin())};
-  for (const auto field : entry.fields) {
-    const auto value = field.substr(field.find('=') + 1);
-    if (field.starts_with("from="))
-      result.from = required(experiment.find_node(value));
-    else if (field.starts_with("index="))
-      result.index = required(cli::parse_number<unsigned>(value));
-    else if (field.starts_with("random="))
-      for (const auto number : sim::split_at(value, ","))
-        result.random.push_back(required(cli::parse_number<int>(number)));
-    else
-      throw invalid();
-  }
+  return {{"from", step.from == 0 ? "" : experiment.at(step.from).name,
+           [&](std::string_view name) { step.from = require_node(experiment, name); }},
+          sim::number_field("index", step.index),
+          {"random", fmt::to_string(fmt::join(step.random, ",")), read_random}};
+}
+
+scheduled_step parse_step(const definition& experiment, const sim::script_entry& entry) {
+  const auto kind = sim::index_of_name("step", entry.kind, {step_names.begin(), step_names.end()});
+  scheduled_step result{require_node(experiment, entry.at), static_cast<step_kind>(kind)};
+  sim::read_fields(entry, step_fields(experiment, result));
   return result;
 }
 
@@ -182,16 +176,10 @@ private:
 
 } // namespace
 
-std::string print_step(const definition& experiment, const scheduled_step& step) {
-  auto result = fmt::format("{} {}", experiment.at(step.node).name,
-                            step_names.at(static_cast<std::size_t>(step.kind)));
-  if (step.from != 0)
-    result += " from=" + experiment.at(step.from).name;
-  if (step.index != 0)
-    result += fmt::format(" index={}", step.index);
-  if (!step.random.empty())
-    result += fmt::format(" random={}", fmt::join(step.random, ","));
-  return result;
+std::string print_step(const definition& experiment, scheduled_step step) {
+  const auto kind = step_names.at(static_cast<std::size_t>(step.kind));
+  return experiment.at(step.node).name + " "
+         + sim::print_fields(kind, step_fields(experiment, step));
 }
 
 report run_schedule(const definition& experiment, const run_options& options,

@@ -19,7 +19,7 @@ struct scheduled_step {
   std::vector<int> random = {};
 };
 
-std::string print_step(const definition& experiment, const scheduled_step& step);
+std::string print_step(const definition& experiment, scheduled_step step);
 
 /// Runs the steps on one set of real actors, and checks the properties after each. Judges
 /// `eventually` if nothing is left to do at the end. Uses nothing that a search has computed. A

@@ -1,86 +1,37 @@
 #include "actors/lab/faults/script.hpp"
 
-#include "actors/cli/value_text.hpp"
 #include "actors/lab/core/definition.hpp"
-#include "actors/sim/core/script_text.hpp"
+#include "actors/sim/core/script_fields.hpp"
 
 #include <algorithm>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 #include <ranges>
-#include <set>
 #include <stdexcept>
 
 namespace troupe::lab::detail {
 
 namespace {
 
-constexpr std::string_view fault_syntax =
-  "MILLISECONDS KIND [nodes=NAME,...] [lasts=MILLISECONDS|forever] [amount=N]";
-
-/// Quotes input for an error message, which stays one short line.
-std::string quote_input(std::string_view text) {
-  constexpr std::size_t longest = 60;
-  std::string result{text.substr(0, longest)};
-  std::ranges::replace_if(result, [](unsigned char byte) { return byte < ' ' || byte > '~'; }, '?');
-  return "'" + result + (text.size() > longest ? "...'" : "'");
+std::vector<sim::script_field> fields_of(const definition& experiment, fault& bound) {
+  const auto names =
+    std::views::transform(bound.nodes, [&](node_id id) { return experiment.at(id).name; });
+  const auto read_nodes = [&](std::string_view list) {
+    for (const auto name : sim::split_at(list, ","))
+      bound.nodes.push_back(require_node(experiment, name));
+  };
+  return {{"nodes", fmt::to_string(fmt::join(names, ",")), read_nodes},
+          sim::number_field("lasts", bound.lasts,
+                            {.word = "forever", .word_value = fault::forever.count()}),
+          sim::number_field("amount", bound.amount, {.least = INT64_MIN, .most = INT64_MAX})};
 }
 
-std::int64_t parse_integer(std::string_view text, std::string_view expected) {
-  if (const auto number = cli::parse_number<std::int64_t>(text))
-    return *number;
-  throw std::invalid_argument{fmt::format("expected {}, not {}", expected, quote_input(text))};
-}
-
-std::vector<node_id> parse_nodes(const definition& experiment, std::string_view list) {
-  std::vector<node_id> nodes;
-  for (const auto name : sim::split_at(list, ",")) {
-    if (name.empty())
-      throw std::invalid_argument{"expected node names after nodes=, with commas and no spaces"};
-    const auto id = experiment.find_node(name);
-    if (!id) {
-      std::vector<std::string_view> known;
-      for (node_id each = 1; each <= experiment.size(); ++each)
-        known.emplace_back(experiment.at(each).name);
-      throw std::invalid_argument{fmt::format("unknown node {}; expected one of {}",
-                                              quote_input(name), fmt::join(known, ", "))};
-    }
-    nodes.push_back(*id);
-  }
-  return nodes;
-}
-
-void parse_field(const definition& experiment, std::string_view word, fault& parsed) {
-  const auto value = word.substr(word.find('=') + 1);
-  if (word.starts_with("nodes="))
-    parsed.nodes = parse_nodes(experiment, value);
-  else if (word == "lasts=forever")
-    parsed.lasts = fault::forever;
-  else if (word.starts_with("lasts="))
-    parsed.lasts = std::chrono::milliseconds{
-      parse_integer(value, "whole milliseconds or 'forever' after lasts=")};
-  else if (word.starts_with("amount="))
-    parsed.amount = parse_integer(value, "an integer after amount=");
-  else
-    throw std::invalid_argument{
-      fmt::format("unexpected {}; a fault is {}", quote_input(word), fault_syntax)};
-}
-
-fault parse_fault(const definition& experiment, const sim::script_entry& entry) {
-  if (entry.kind.empty())
-    throw std::invalid_argument{
-      fmt::format("incomplete fault {}; expected {}", quote_input(entry.at), fault_syntax)};
-  const std::chrono::milliseconds at{
-    parse_integer(entry.at, "the start time in whole milliseconds")};
+fault parse_fault(const definition& experiment, std::chrono::milliseconds at,
+                  const sim::script_entry& entry) {
   const auto& kind = require_fault_kind(experiment, entry.kind);
   const auto period = experiment.options.fault_period;
   fault parsed{.at = at, .kind = kind.name, .lasts = kind.permanent ? fault::forever : period};
-  std::set<std::string_view> fields;
-  for (const auto word : entry.fields) {
-    parse_field(experiment, word, parsed);
-    if (const auto field = word.substr(0, word.find('=')); !fields.insert(field).second)
-      throw std::invalid_argument{fmt::format("{}= is given twice", field)};
-  }
+  sim::read_fields(entry, fields_of(experiment, parsed));
   if (const auto error = fault_error(experiment, parsed); !error.empty())
     throw std::invalid_argument{error};
   if (parsed.lasts != fault::forever)
@@ -91,17 +42,21 @@ fault parse_fault(const definition& experiment, const sim::script_entry& entry) 
 } // namespace
 
 const fault_kind& require_fault_kind(const definition& experiment, std::string_view name) {
-  if (const auto* kind = experiment.find_fault_kind(name))
-    return *kind;
   const auto known = std::views::transform(experiment.fault_kinds, &fault_kind::name);
-  throw std::invalid_argument{
-    fmt::format("unknown fault {}; expected one of {}", quote_input(name), fmt::join(known, ", "))};
+  return experiment.fault_kinds.at(sim::index_of_name("fault", name, {known.begin(), known.end()}));
+}
+
+node_id require_node(const definition& experiment, std::string_view name) {
+  std::vector<std::string_view> known;
+  for (node_id id = 1; id <= experiment.size(); ++id)
+    known.emplace_back(experiment.at(id).name);
+  return static_cast<node_id>(sim::index_of_name("node", name, known) + 1);
 }
 
 std::string fault_error(const definition& experiment, const fault& checked) {
   const auto* kind = experiment.find_fault_kind(checked.kind);
   if (kind == nullptr)
-    return "unknown fault " + quote_input(checked.kind);
+    return "unknown fault '" + checked.kind + "'";
   const auto period = experiment.options.fault_period;
   if (checked.at.count() < 0 || checked.at >= period)
     return fmt::format("{} must start within the fault period of {} ms, not at {}", kind->name,
@@ -121,24 +76,13 @@ std::string fault_error(const definition& experiment, const fault& checked) {
   return error.empty() ? error : kind->name + " " + error;
 }
 
-std::string print_fault(const definition& experiment, const fault& printed) {
-  auto line = fmt::format("{} {}", printed.at.count(), printed.kind);
-  for (std::size_t index = 0; index < printed.nodes.size(); ++index)
-    line += (index == 0 ? " nodes=" : ",") + experiment.at(printed.nodes[index]).name;
-  line += printed.lasts == fault::forever ? " lasts=forever"
-                                          : fmt::format(" lasts={}", printed.lasts.count());
-  if (printed.amount != 0)
-    line += fmt::format(" amount={}", printed.amount);
-  return line;
+std::string print_fault(const definition& experiment, fault printed) {
+  return fmt::format("{} {}", printed.at.count(),
+                     sim::print_fields(printed.kind, fields_of(experiment, printed)));
 }
 
 std::vector<fault> parse_script(const definition& experiment, std::string_view text) {
-  std::vector<fault> script;
-  sim::for_each_script_entry(text, [&](const sim::script_entry& entry) {
-    script.push_back(parse_fault(experiment, entry));
-  });
-  std::ranges::stable_sort(script, {}, &fault::at);
-  return script;
+  return sim::parse_fault_script<fault>(text, std::bind_front(parse_fault, std::cref(experiment)));
 }
 
 } // namespace troupe::lab::detail

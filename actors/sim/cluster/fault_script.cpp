@@ -1,7 +1,7 @@
 #include "actors/sim/cluster/fault_script.hpp"
 
-#include "actors/cli/value_text.hpp"
 #include "actors/sim/core/node_clock.hpp"
+#include "actors/sim/core/script_fields.hpp"
 
 #include <algorithm>
 #include <array>
@@ -9,6 +9,7 @@
 #include <iterator>
 #include <optional>
 #include <random>
+#include <ranges>
 
 namespace troupe::sim {
 
@@ -404,56 +405,22 @@ private:
   const fault_plan& plan_;
 };
 
-struct field {
-  std::string_view name;
-  std::int64_t (*get)(const fault&);
-  void (*set)(fault&, std::int64_t);
-};
-
-/// `Member` is an integer or a duration.
-template <auto Member>
-constexpr field make_field(std::string_view name) {
-  using type = std::remove_cvref_t<decltype(fault{}.*Member)>;
-  return {name, [](const fault& f) -> std::int64_t { return f.*Member / type{1}; },
-          [](fault& f, std::int64_t x) { f.*Member = static_cast<type>(x); }};
+std::vector<script_field> fields_of(fault& f) {
+  return {number_field("node", f.node),
+          number_field("peer", f.peer),
+          number_field("lasts", f.lasts),
+          number_field("amount", f.amount),
+          number_field("kept", f.kept, {.omitted = fault{}.kept}),
+          number_field("flips", f.flips),
+          number_field("lost", f.lost),
+          number_field("puts", f.puts),
+          number_field("scans", f.scans),
+          number_field("bytes", f.bytes)};
 }
 
-constexpr std::array fields{
-  make_field<&fault::node>("node"),   make_field<&fault::peer>("peer"),
-  make_field<&fault::lasts>("lasts"), make_field<&fault::amount>("amount"),
-  make_field<&fault::kept>("kept"),   make_field<&fault::flips>("flips"),
-  make_field<&fault::lost>("lost"),   make_field<&fault::puts>("puts"),
-  make_field<&fault::scans>("scans"), make_field<&fault::bytes>("bytes"),
-};
-
-std::int64_t read_number(std::string_view text) {
-  const auto number = cli::parse_number<std::int64_t>(text);
-  if (!number || *number < 0)
-    throw fault_text_error{fmt::format("'{}' is not a non-negative integer", text)};
-  return *number;
-}
-
-template <class Table>
-std::string list_names(const Table& table) {
-  std::string all;
-  for (const auto& each : table)
-    all += (all.empty() ? "" : ", ") + std::string{each.name};
-  return all;
-}
-
-fault parse_entry(const script_entry& entry) {
-  if (entry.kind.empty())
-    throw fault_text_error{"expected 'MILLISECONDS KIND [FIELD=NUMBER ...]'"};
-  fault result{.at = std::chrono::milliseconds{read_number(entry.at)},
-               .kind = parse_fault_kind(entry.kind)};
-  for (const auto word : entry.fields) {
-    const auto equals = word.find('=');
-    const auto known = std::ranges::find(fields, word.substr(0, equals), &field::name);
-    if (equals == word.npos || known == fields.end())
-      throw fault_text_error{
-        fmt::format("'{}' is not FIELD=NUMBER with a field of {}", word, list_names(fields))};
-    known->set(result, read_number(word.substr(equals + 1)));
-  }
+fault parse_entry(std::chrono::milliseconds at, const script_entry& entry) {
+  fault result{.at = at, .kind = parse_fault_kind(entry.kind)};
+  read_fields(entry, fields_of(result));
   if (entry.kind == "clock_drift") {
     if (result.amount < 10 || result.amount > 500)
       throw fault_text_error{
@@ -508,19 +475,16 @@ std::string_view name(fault_kind kind) {
 }
 
 fault_kind parse_fault_kind(std::string_view text) {
-  for (const auto& each : names)
-    if (each.name == text || each.lab_name == text)
-      return each.kind;
-  throw fault_text_error{
-    fmt::format("unknown fault '{}'; expected one of {}", text, list_names(names))};
+  if (const auto found = std::ranges::find(names, std::optional{text}, &kind_name::lab_name);
+      found != names.end())
+    return found->kind;
+  const auto known = std::views::transform(names, &kind_name::name);
+  return names.at(index_of_name("fault", text, {known.begin(), known.end()})).kind;
 }
 
 std::string print(const fault& what) {
-  auto line = std::to_string(what.at.count()) + " " + std::string{name(what.kind)};
-  for (const auto& each : fields)
-    if (auto value = each.get(what); value != each.get(fault{}))
-      line += " " + std::string{each.name} + "=" + std::to_string(value);
-  return line;
+  auto copy = what;
+  return fmt::format("{} {}", what.at.count(), print_fields(name(what.kind), fields_of(copy)));
 }
 
 std::string print(const fault_script& script) {
@@ -531,11 +495,7 @@ std::string print(const fault_script& script) {
 }
 
 fault_script parse_faults(std::string_view text) {
-  fault_script script;
-  for_each_script_entry(text,
-                        [&](const script_entry& entry) { script.push_back(parse_entry(entry)); });
-  std::ranges::stable_sort(script, {}, &fault::at);
-  return script;
+  return parse_fault_script<fault>(text, parse_entry);
 }
 
 } // namespace troupe::sim

@@ -37,7 +37,7 @@ constexpr cli::flag cluster_flags[] = {
                   "65"),
   cli::value_flag("script", "TEXT|@FILE",
                   "Inject these faults instead of random ones, as in '500 lost_lease; 2000 "
-                  "stale_member ms=3000 member=1'. Times are in ms from the first connection."),
+                  "stale_member lasts=3000 member=1'. Times are in ms from the first connection."),
   cli::value_flag(
     "timeout", "SECONDS",
     "Stop a program that runs for longer, not counting the time of faults. 0 means no limit.", "0"),

@@ -44,10 +44,11 @@ std::pair<unsigned, std::string> respond_to(const http::request<http::string_bod
     return {200, "the faults have started again"};
   }
   if (!received.body().empty())
-    return {400, "the fields of a fault belong in the query, as in ?ms=500"};
+    return {400, "the fields of a fault belong in the query, as in ?lasts=500"};
   auto fields = sim::split_at(request.query, "&");
   std::erase(fields, std::string_view{});
-  return {200, faults.inject(parse_fault(request.path.substr(prefix.size()), fields))};
+  const auto kind = request.path.substr(prefix.size());
+  return {200, faults.inject(parse_fault({}, {.at = {}, .kind = kind, .fields = fields}))};
 } catch (const std::invalid_argument& error) {
   return {400, error.what()};
 } catch (const cluster_error& error) {

@@ -1,13 +1,11 @@
 #include "apps/troupe-lab/cluster/fault.hpp"
 
-#include "actors/cli/value_text.hpp"
-#include "actors/sim/core/script_text.hpp"
+#include "actors/sim/core/script_fields.hpp"
 
 #include <algorithm>
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 #include <random>
-#include <stdexcept>
+#include <ranges>
 
 namespace troupe::lab_cluster {
 
@@ -47,73 +45,44 @@ const std::array<fault_type, 10> fault_types{{
 
 namespace {
 
-constexpr std::uint64_t max_milliseconds = 86'400'000;
-
-std::uint64_t number_of(std::string_view what, std::string_view text, std::uint64_t most) {
-  const auto number = cli::parse_number<std::uint64_t>(text);
-  if (!number || *number > most)
-    throw std::invalid_argument{
-      fmt::format("{} must be a number from 0 to {}, not {:?}", what, most, text)};
-  return *number;
+std::vector<sim::script_field> fields_of(fault& one) {
+  std::vector<sim::script_field> fields;
+  if (one.type().lasts > 0ms)
+    fields.emplace_back(sim::number_field("lasts", one.lasts, {.omitted = std::nullopt})).alias =
+      "ms";
+  if (one.type().has_member)
+    fields.push_back(sim::number_field("member", one.member,
+                                       {.most = member_count - 1,
+                                        .omitted = std::nullopt,
+                                        .word = "busiest",
+                                        .word_value = busiest_member}));
+  if (one.kind == fault_kind::one_lost_lease)
+    fields.push_back(sim::number_field("lease", one.lease, {.omitted = std::nullopt}));
+  if (one.kind == fault_kind::unknown_outcome)
+    fields.push_back(sim::number_field("packet", one.packet));
+  return fields;
 }
 
 } // namespace
 
 fault_kind parse_kind(std::string_view name) {
-  std::vector<std::string_view> names;
-  for (const auto& type : fault_types) {
-    if (type.name == name)
-      return static_cast<fault_kind>(names.size());
-    names.push_back(type.name);
-  }
-  throw std::invalid_argument{
-    fmt::format("unknown fault {:?}; the faults are {}", name, fmt::join(names, ", "))};
+  const auto known = std::views::transform(fault_types, &fault_type::name);
+  return static_cast<fault_kind>(sim::index_of_name("fault", name, {known.begin(), known.end()}));
 }
 
-fault parse_fault(std::string_view name, std::span<const std::string_view> fields) {
-  fault result{.kind = parse_kind(name)};
-  const auto& type = result.type();
-  result.lasts = type.lasts;
-  for (const auto field : fields) {
-    if (field.starts_with("ms=") && type.lasts > 0ms)
-      result.lasts = milliseconds{number_of("ms", field.substr(3), max_milliseconds)};
-    else if (field == "member=busiest" && type.has_member)
-      result.member = busiest_member;
-    else if (field.starts_with("lease=") && result.kind == fault_kind::one_lost_lease)
-      result.lease = number_of("lease", field.substr(6), UINT32_MAX);
-    else if (field.starts_with("packet=") && result.kind == fault_kind::unknown_outcome)
-      result.packet = number_of("packet", field.substr(7), UINT32_MAX);
-    else if (field.starts_with("member=") && type.has_member)
-      result.member = number_of("member", field.substr(7), member_count - 1);
-    else
-      throw std::invalid_argument{
-        fmt::format("{} has no field {:?}; write it as \"{}\"", name, field, describe(result))};
-  }
+fault parse_fault(milliseconds at, const sim::script_entry& entry) {
+  fault result{.at = at, .kind = parse_kind(entry.kind)};
+  result.lasts = result.type().lasts;
+  sim::read_fields(entry, fields_of(result));
   return result;
 }
 
 fault_script parse_script(std::string_view text) {
-  fault_script result;
-  sim::for_each_script_entry(text, [&](const sim::script_entry& entry) {
-    const milliseconds at{number_of("a fault's time in ms", entry.at, max_milliseconds)};
-    result.emplace_back(parse_fault(entry.kind, entry.fields)).at = at;
-  });
-  std::ranges::stable_sort(result, {}, &fault::at);
-  return result;
+  return sim::parse_fault_script<fault>(text, parse_fault);
 }
 
-std::string describe(const fault& one) {
-  const auto& type = one.type();
-  std::string text{type.name};
-  if (type.lasts > 0ms)
-    text += fmt::format(" ms={}", one.lasts.count());
-  if (type.has_member)
-    text += " member=" + (one.member == busiest_member ? "busiest" : std::to_string(one.member));
-  if (one.kind == fault_kind::one_lost_lease)
-    text += fmt::format(" lease={}", one.lease);
-  if (one.packet > 0)
-    text += fmt::format(" packet={}", one.packet);
-  return text;
+std::string describe(fault one) {
+  return sim::print_fields(one.type().name, fields_of(one));
 }
 
 std::string print_script(const fault_script& faults) {

@@ -1,9 +1,10 @@
 #pragma once
 
+#include "actors/sim/core/script_text.hpp"
+
 #include <array>
 #include <chrono>
 #include <cstdint>
-#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -86,13 +87,13 @@ struct fault_outcome {
 /// Ordered by time.
 using fault_script = std::vector<fault>;
 
-/// These throw std::invalid_argument. Fields are written `ms=N`, `member=N` and so on.
+/// These throw std::invalid_argument.
 fault_kind parse_kind(std::string_view name);
-fault parse_fault(std::string_view name, std::span<const std::string_view> fields);
+fault parse_fault(milliseconds at, const sim::script_entry& entry);
 fault_script parse_script(std::string_view text);
 
 /// Without its time.
-std::string describe(const fault& one);
+std::string describe(fault one);
 
 /// One line, for `parse_script`.
 std::string print_script(const fault_script& faults);

@@ -124,7 +124,7 @@ class Command(ClusterCase):
         self.assertIn("still running after 1 s", self.lab(124, "--timeout=1", "--", "sleep", "600"))
 
     def test_the_timeout_does_not_count_the_time_of_faults(self):
-        program = "until etcdctl put a 1; do :; done; curl -sd '' $TROUPE_LAB_URL/faults/no_quorum?ms=11000"
+        program = "until etcdctl put a 1; do :; done; curl -sd '' $TROUPE_LAB_URL/faults/no_quorum?lasts=11000"
         self.assertIn("no fault hit anything",
                       self.lab(0, "--timeout=10", "--faults=none", "--", "sh", "-c", program))
 
@@ -176,7 +176,7 @@ class Command(ClusterCase):
     def test_a_signal_reaches_the_program_and_ends_a_fault(self):
         program = 'trap "echo cleaned up; exit" INT TERM; etcdctl get a & while :; do sleep 0.1; done'
         for number in (signal.SIGINT, signal.SIGTERM):
-            process = self.start("--script=0 no_quorum ms=3600000", "--", "sh", "-c", program)
+            process = self.start("--script=0 no_quorum lasts=3600000", "--", "sh", "-c", program)
             next(line for line in process.stdout if "begins" in line)
             process.send_signal(number)
             self.assertRegex(self.finish(process, 128 + number), r"(?s)cleaned up.*interrupted by signal")
@@ -195,13 +195,13 @@ class Command(ClusterCase):
             (127, ["--", "no-such-program"], 'cannot run "no-such-program": No such file'),
             (126, ["--", "/dev/null"], "Permission denied"),
             (125, [f"--port={taken}"], rf"127.0.0.1:{taken}.*in use"),
-            (125, ["--script=5 lost_lease; 9 lost_leese"], 'line 1, fault 2: unknown fault "lost_leese"; the faults'),
-            (125, ["--script=soon new_leader"], 'time in ms must be a number .*, not "soon"'),
-            (125, ["--script=0 no_quorum member=3"], "member must be a number from 0 to 2"),
-            (125, ["--script=0 silent_connection ms=5"], 'has no field "ms=5"'),
+            (125, ["--script=5 lost_lease; 9 lost_leese"], "line 1, fault 2: unknown fault 'lost_leese'; expected"),
+            (125, ["--script=soon new_leader"], "time in milliseconds must be an integer .*, not 'soon'"),
+            (125, ["--script=0 no_quorum member=3"], "member must be busiest or an integer from 0 to 2"),
+            (125, ["--script=0 silent_connection lasts=5"], "silent_connection takes no fields"),
             (125, ["--script=@."], 'cannot read ".": Is a directory'),
-            (125, ["--faults=cut"], 'unknown fault "cut"'),
-            (125, ["--faults=all,-cut"], 'unknown fault "cut"'),
+            (125, ["--faults=cut"], "unknown fault 'cut'"),
+            (125, ["--faults=all,-cut"], "unknown fault 'cut'"),
             (125, ["--seeds=1", "--script=0 one_lost_lease", "--", "sh", "-c", "etcdctl get a; sleep 1"], "hit any"),
             (125, ["--seeds=3"], "name the program"),
             (125, ["go", "test"], "put ' -- ' before the program"),
@@ -229,10 +229,10 @@ class Command(ClusterCase):
 
         etcdctl("put", "short", "", "--lease", etcdctl("lease", "grant", "4").split()[1])
         etcdctl("put", "long", "", "--lease", etcdctl("lease", "grant", "600").split()[1])
-        self.assertRegex(post("/faults/lost_lease?ms=9000")[1], "let (1 lease expire, of 2|0 leases expire, of 1)")
+        self.assertRegex(post("/faults/lost_lease?lasts=9000")[1], "let (1 lease expire, of 2|0 leases expire, of 1)")
         self.assertEqual(post("/faults/compacted_watch?ms=0")[0], 200)
         self.assertEqual(etcdctl("get", "--prefix", "", "--keys-only").split(), ["long"])
-        self.assertEqual(post("/faults/full_store?ms=soon")[0], 400)
+        self.assertEqual(post("/faults/full_store?lasts=soon")[0], 400)
         self.assertEqual(post("/")[0], 404)
         self.assertEqual(post("/faults/no_quorum", {"Origin": "http://example.com"})[0], 403)
         self.assertEqual(post("/faults/no_quorum", {"Host": "example.com"})[0], 421)
@@ -246,13 +246,13 @@ class Page(unittest.TestCase):
         excerpt = re.search(r"(?s)```python\n(.*?)```", page)[1]
         self.assertIn(" ".join(excerpt.split()), " ".join((EXAMPLES / "python/registry.py").read_text().split()))
         refusal = subprocess.run([LAB, "cluster", "--faults=x"], capture_output=True, text=True, check=False).stderr
-        self.assertEqual(re.findall(r"(?m)^\| `(\w+)`", page), refusal.strip().split(" are ")[1].split(", "))
+        self.assertEqual(re.findall(r"(?m)^\| `(\w+)`", page), refusal.strip().split(" one of ")[1].split(", "))
 
 
 class Faults(ClusterCase):
     def test_each_fault_fails_the_client_with_its_bug(self):
         def check(fault):
-            lasts = "?ms=5000" if fault in ("stale_member", "no_quorum", "unknown_outcome") else ""
+            lasts = "?lasts=5000" if fault in ("stale_member", "no_quorum", "unknown_outcome") else ""
             output = self.lab(1, "--faults=none", "--", *client(fault, fault + lasts))
             self.assertRegex(output, rf"(?s)\n(wrote \d+|read \d+|not registered|gave up).*does:\n  {fault}: ")
 
@@ -266,14 +266,14 @@ class Faults(ClusterCase):
         program = """etcdctl put a 1 || exit 2
             for n in $(seq 80); do etcdctl get a --rev 2 2>&1 | grep -q 'been compacted' && break; sleep 0.1; done
             curl -sd '' $TROUPE_LAB_URL/calm; seq 20000; echo '<b>output</b>'; etcdctl get a --rev 2"""
-        script = "3000 silent_connection; 3000 compacted_watch ms=0; 3600000 no_quorum"
+        script = "3000 silent_connection; 3000 compacted_watch lasts=0; 3600000 no_quorum"
         output = self.lab(1, "--seeds=5", "--script", script, "--", "sh", "-c", program)
         self.assertRegex(output, r"(?s)FAILED with seed 1: exit status 1.*required revision has been compacted.*"
                          r"does:\n  compacted_watch: [^\n]*\n\nRepeat .* timing is not replayed.* in \d of 5 runs")
         command = shlex.split(re.search(r"(?s)\n  (troupe-lab cluster .*)\nThey failed", output)[1])
-        self.assertEqual(command[2:], ["--script", "3000 compacted_watch ms=0", "--", "sh", "-c", program])
+        self.assertEqual(command[2:], ["--script", "3000 compacted_watch lasts=0", "--", "sh", "-c", program])
         page = (self.home / "troupe-lab-1.html").read_text()
-        self.assertIn("compacted_watch ms=0", page)
+        self.assertIn("compacted_watch lasts=0", page)
         self.assertIn("&lt;b&gt;output", page)
         self.assertNotIn("output</b>", page)
 

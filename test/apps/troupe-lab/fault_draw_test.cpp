@@ -26,6 +26,12 @@ TEST(fault_draw, some_faults_outlast_common_timeouts_unless_a_flag_limits_them) 
   EXPECT_EQ(std::ranges::max(draw_100_seeds({"--longest=3"}), {}, &fault::lasts).lasts, 3s);
 }
 
+TEST(cluster_script, reads_ms_as_lasts_and_prints_the_defaults) {
+  EXPECT_EQ(print_script(parse_script("3400 lost_lease ms=65000; 20 stale_member member=busiest")),
+            "20 stale_member lasts=3000 member=busiest; 3400 lost_lease lasts=65000");
+  EXPECT_THROW(parse_script("0 new_leader ms=1 lasts=2"), std::invalid_argument);
+}
+
 TEST(fault_draw, a_kind_can_be_left_out) {
   for (const auto* flag : {"--faults=all,-compaction", "--faults=-compaction"}) {
     const auto all = draw_100_seeds({flag});
