@@ -4,6 +4,7 @@
 #include "messages/rpc_table.hpp"
 
 #include <array>
+#include <utility>
 
 namespace troupe {
 
@@ -130,6 +131,13 @@ constexpr auto rows = std::to_array<status_row>({
   {errc::invalid_quota, invalid_argument, "troupe: invalid quota"},
 });
 
+/// Some of etcd's maintenance calls and cancel reasons have the texts of its inner packages.
+constexpr auto inner_texts = std::to_array<std::pair<errc, std::string_view>>({
+  {errc::compacted, "mvcc: required revision has been compacted"},
+  {errc::permission_denied, "auth: permission denied"},
+  {errc::user_empty, "auth: user name is empty"},
+});
+
 constexpr bool in_order() {
   for (std::size_t i = 0; i < rows.size(); ++i)
     if (rows[i].error != static_cast<errc>(i))
@@ -153,6 +161,26 @@ status_row status_of(errc error, rpc_method method) {
   if (error == errc::too_many_requests && is_resumable(method))
     row.code = grpc_code::unavailable;
   return row;
+}
+
+errc errc_of(std::string_view message) {
+  // The two sizes follow this text.
+  if (message.starts_with(status_of(errc::message_too_large).text))
+    return errc::message_too_large;
+  for (const auto& row : rows)
+    if (message == row.text)
+      return row.error;
+  return errc::none;
+}
+
+errc cause_of(std::string_view message) {
+  for (const auto& row : rows)
+    if (row.text.empty() ? message.empty() : message.ends_with(row.text))
+      return row.error;
+  for (const auto& [error, text] : inner_texts)
+    if (message.ends_with(text))
+      return error;
+  return message.contains("larger than max") ? errc::message_too_large : errc::none;
 }
 
 unsigned http_status_of(grpc_code code) {

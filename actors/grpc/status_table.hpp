@@ -44,6 +44,14 @@ const status_row& status_of(errc error);
 /// clientv3 ends a watch for good on any code but UNAVAILABLE and INTERNAL.
 status_row status_of(errc error, rpc_method method);
 
+/// Returns the error whose text a status message is, or `errc::none`. etcd's gRPC codes are too
+/// coarse to identify an error, and differ between its releases.
+errc errc_of(std::string_view message);
+
+/// As `errc_of`, but also finds an error that a relay, a watch's cancel reason or gRPC has wrapped.
+/// Such a message does not prove that the request was refused.
+errc cause_of(std::string_view message);
+
 /// HTTP status of a gRPC code, as etcd's JSON gateway (release 3.6) answers it.
 unsigned http_status_of(grpc_code code);
 

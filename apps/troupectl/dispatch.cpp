@@ -142,7 +142,7 @@ void print_connection_error(const invocation& how, const terminal& streams, std:
   print_error(how, streams, "Error: ", text);
   if (!how.as_etcdctl() && !detail.empty())
     print_error(how, streams, "No connection: ", detail);
-  if (!how.as_etcdctl() && text == status_of(errc::no_space).text)
+  if (!how.as_etcdctl() && errc_of(text) == errc::no_space)
     streams.err
       << "The store or a prefix is full. 'troupectl status' says which, and what to do.\n";
 }

@@ -10,11 +10,12 @@ namespace troupe::clients {
 namespace {
 
 /// etcd's gRPC codes do not identify these errors; only their texts do.
-constexpr auto codes_by_text = std::to_array<std::pair<errc, kv::error_code>>({
+constexpr auto codes_by_cause = std::to_array<std::pair<errc, kv::error_code>>({
   {errc::compacted, kv::error_code::compacted},
   {errc::future_revision, kv::error_code::future_revision},
   {errc::lease_not_found, kv::error_code::lease_not_found},
   {errc::lease_ttl_too_large, kv::error_code::invalid_argument},
+  {errc::message_too_large, kv::error_code::invalid_argument},
   {errc::no_space, kv::error_code::no_space},
   {errc::too_many_requests, kv::error_code::overloaded},
   {errc::other_cluster, kv::error_code::lock_lost},
@@ -32,11 +33,10 @@ constexpr auto codes_by_text = std::to_array<std::pair<errc, kv::error_code>>({
 });
 
 kv::error_code code_of(grpc_code code, std::string_view message) {
-  for (const auto& [known, result] : codes_by_text)
-    if (message.ends_with(status_of(known).text))
+  const auto cause = cause_of(message);
+  for (const auto& [known, result] : codes_by_cause)
+    if (cause == known)
       return result;
-  if (message.find("larger than max") != std::string_view::npos)
-    return kv::error_code::invalid_argument;
   switch (code) {
   case grpc_code::unavailable:
     return kv::error_code::unavailable;

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "actors/client/transport/call_of.hpp"
+#include "actors/grpc/status_table.hpp"
 
 #include <cstdint>
 #include <functional>
@@ -55,7 +56,7 @@ public:
     if (response.created()) {
       // Only versions that order their notifications refuse a negative start revision.
       const auto revision = std::exchange(revision_, 0);
-      return response.cancel_reason().ends_with("has been compacted") ? revision : 0;
+      return cause_of(response.cancel_reason()) == errc::compacted ? revision : 0;
     }
     // After a compaction at revision 0, etcd sets neither `canceled` nor `compact_revision`.
     if (response.watch_id() != probe_id())

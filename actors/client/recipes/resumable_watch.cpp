@@ -277,13 +277,14 @@ private:
   /// watch that started while authentication was off has no token.
   void canceled(const pb::WatchResponse& response) {
     const auto& reason = response.cancel_reason();
-    if (is_overload(reason)) {
+    const auto cause = cause_of(reason);
+    if (cause == errc::too_many_requests) {
       attempt_.stream->avoid_endpoint();
       retry({.code = grpc_code::unavailable, .message = reason});
       return;
     }
-    const bool denied = reason.ends_with("etcdserver: permission denied");
-    if ((denied || dial::is_token_error(reason)) && !denial_ && !options_.token
+    const bool denied = cause == errc::permission_denied;
+    if ((denied || needs_login(cause)) && !denial_ && !options_.token
         && token_retries_++ < dial::max_token_retries && attempt_.stream->expire_token()) {
       if (denied)
         denial_ = response;

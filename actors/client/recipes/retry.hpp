@@ -7,14 +7,11 @@
 /// When and how the recipes repeat what has failed.
 namespace troupe::clients {
 
-/// Returns whether a server reported overload. etcd sends that with the code `unknown`.
-inline bool is_overload(std::string_view message) {
-  return message.ends_with("etcdserver: too many requests");
-}
-
-/// Returns whether a failure may pass by itself. gRPC reports some broken streams as `internal`.
+/// Returns whether a failure may pass by itself. gRPC reports some broken streams as `internal`,
+/// and etcd reports overload as `unknown`.
 inline bool is_retryable(const call_status& status) {
-  return status.is_transient() || status.code == grpc_code::internal || is_overload(status.message);
+  return status.is_transient() || status.code == grpc_code::internal
+         || cause_of(status.message) == errc::too_many_requests;
 }
 
 /// A timer whose delay doubles with each use, from 50 ms to 1 s.

@@ -14,8 +14,7 @@ namespace troupe::clients {
 namespace {
 
 bool is_not_serving(const call_status& status) {
-  return status.code == grpc_code::unavailable
-         && status.message == status_of(errc::not_serving).text;
+  return status.code == grpc_code::unavailable && errc_of(status.message) == errc::not_serving;
 }
 
 /// Completes where a call would be sent.
@@ -71,7 +70,7 @@ private:
 
   void on_failure(call_status status) {
     attempt_.reset();
-    if (status.message == status_of(errc::not_supported_for_learner).text && !is_pinned()
+    if (errc_of(status.message) == errc::not_supported_for_learner && !is_pinned()
         && ++learner_refusals_ < owner().endpoints.size()) {
       leave_endpoint();
       start();
@@ -104,12 +103,13 @@ private:
     if (!dial::is_token_error(status.message))
       return false;
     // A user that a certificate names has no session, and an auth change fails its writes too.
-    return expire_sent_token() || (!has_own_token() && status.message == dial::auth_old_revision);
+    return expire_sent_token()
+           || (!has_own_token() && errc_of(status.message) == errc::auth_old_revision);
   }
 
   /// Counts an attempt that was not executed, and returns whether to make another.
   bool retries_unavailable(const call_status& status, bool unsent, bool read_only) {
-    const bool no_leader = status.message == status_of(errc::no_leader).text;
+    const bool no_leader = errc_of(status.message) == errc::no_leader;
     if (status.code != grpc_code::unavailable || is_pinned() || !(unsent || read_only || no_leader))
       return false;
     if (++failures_ == 1)

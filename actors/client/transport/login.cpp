@@ -1,7 +1,5 @@
 #include "actors/client/transport/login.hpp"
 
-#include "actors/client/dial/token_errors.hpp"
-
 #include <algorithm>
 
 namespace troupe::clients {
@@ -30,9 +28,9 @@ void login::send() {
 void login::on_response(const call_status& status, const std::string& token) {
   // The server limits the number of passwords that wait to be checked.
   const auto retry_at = via_.loop().now() + std::chrono::milliseconds{100};
-  if (status.message.ends_with(status_of(errc::too_many_requests).text) && retry_at < deadline_)
+  if (cause_of(status.message) == errc::too_many_requests && retry_at < deadline_)
     step_ = via_.loop().start_timer(retry_at, [this] { send(); });
-  else if (status.message == dial::auth_not_enabled)
+  else if (errc_of(status.message) == errc::auth_not_enabled)
     succeed({});
   else if (!status.ok())
     finish(status);

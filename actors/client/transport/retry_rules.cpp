@@ -64,6 +64,7 @@ constexpr auto refusals = std::to_array<errc>({
   errc::lease_exists,
   errc::lease_ttl_too_large,
   errc::request_too_large,
+  errc::message_too_large,
   errc::too_many_requests,
   errc::member_not_found,
   errc::member_exists,
@@ -141,11 +142,8 @@ bool is_refusal(rpc_method method, const call_status& status) {
   const bool has_steps = rule.path == rpc_path::recipe && rule.duration == rpc_duration::endless;
   if (has_steps && status.code == grpc_code::unknown)
     return false;
-  // Only the text is compared: the codes differ between etcd's releases.
   return dial::is_token_error(status.message)
-         || status.message.starts_with(status_of(errc::message_too_large).text)
-         || std::ranges::any_of(refusals,
-                                [&](errc one) { return status.message == status_of(one).text; });
+         || std::ranges::contains(refusals, errc_of(status.message));
 }
 
 } // namespace troupe::clients

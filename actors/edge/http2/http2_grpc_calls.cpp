@@ -47,9 +47,9 @@ void cut_status_text(std::string& text) {
 // clientv3 logs in whenever it reopens a watch stream. It strips the code from every error text
 // that it knows, and then takes the error as final. A caller with `hasleader` wants just that.
 void make_login_retryable(grpc_refusal& status, bool require_leader) {
-  if (require_leader && status.text == status_of(errc::no_leader).text)
+  if (require_leader && errc_of(status.text) == errc::no_leader)
     return;
-  if (status.text == status_of(errc::too_many_requests).text
+  if (errc_of(status.text) == errc::too_many_requests
       || (status.code == grpc_code::unavailable && status.text.starts_with("etcdserver: ")))
     status = {grpc_code::unavailable, "login failed, try again: " + status.text};
 }
@@ -311,7 +311,7 @@ void http2_grpc_calls::abort(http2_stream& s, grpc_refusal status) {
 
 // clientv3, which sends its version, repeats unary calls itself, and does so more than once.
 bool http2_grpc_calls::can_resend(const http2_stream& s, const grpc_refusal& status) const {
-  return status.code == grpc_code::unavailable && status.text == status_of(errc::not_serving).text
+  return status.code == grpc_code::unavailable && errc_of(status.text) == errc::not_serving
          && failover_ != client_failover::none && !s.responded
          && (s.shape->server_stream || s.metadata->client_api_version.empty());
 }

@@ -1,7 +1,7 @@
 #include "apps/troupe-bench/fleet/failover_channel.hpp"
 
 #include "actors/client/dial/dialing.hpp"
-#include "actors/client/dial/token_errors.hpp"
+#include "actors/grpc/status_table.hpp"
 #include "apps/troupe-bench/scenarios/scenarios.hpp"
 #include "apps/troupe-bench/transport/wire.hpp"
 
@@ -114,7 +114,7 @@ void failover_channel::log_in(instant now, end_handler on_end) {
     rpc_method::auth_authenticate, request, true,
     [this](std::string_view response, instant) { user_.set_token(decode_token(response)); },
     [on_end = std::move(on_end)](const stream_end& end, instant at) {
-      on_end(end.message == dial::auth_not_enabled ? stream_end{} : end, at);
+      on_end(errc_of(end.message) == errc::auth_not_enabled ? stream_end{} : end, at);
     });
 }
 

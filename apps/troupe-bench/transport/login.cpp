@@ -1,6 +1,6 @@
 #include "apps/troupe-bench/transport/login.hpp"
 
-#include "actors/client/dial/token_errors.hpp"
+#include "actors/grpc/status_table.hpp"
 #include "apps/troupe-bench/transport/wire.hpp"
 
 #include <utility>
@@ -28,7 +28,7 @@ void login::on_message(std::string_view message, instant) {
 }
 
 void login::on_end(const stream_end& end, instant) {
-  if (end.message == dial::auth_not_enabled)
+  if (errc_of(end.message) == errc::auth_not_enabled)
     token_.clear();
   else if (!end.ok())
     throw run_failed("cannot log in with --user: " + describe(end));

@@ -144,7 +144,7 @@ void importer::grant_leases() {
     try {
       it_.client().call(grant);
     } catch (const call_failed& error) {
-      if (error.message != "etcdserver: lease already exists")
+      if (error.cause != errc::lease_exists)
         throw;
     }
   }
@@ -164,7 +164,7 @@ void importer::send() {
       done_line_ = batch_.last_line();
       batch_.clear();
     } catch (const call_failed& error) {
-      if (error.message != "etcdserver: requested lease not found" || --attempts == 0)
+      if (error.cause != errc::lease_not_found || --attempts == 0)
         throw;
       grant_leases();
     }

@@ -27,7 +27,7 @@ std::optional<pb::RangeResponse> range_unless_compacted(client& from,
                                                         const pb::RangeRequest& request) try {
   return from.call(request);
 } catch (const call_failed& error) {
-  if (!error.message.ends_with("has been compacted"))
+  if (error.cause != errc::compacted)
     throw;
   return std::nullopt;
 }

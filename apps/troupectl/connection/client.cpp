@@ -75,7 +75,8 @@ const std::shared_ptr<clients::event_loop>& lazy_loop::get() {
 call_failed::call_failed(int status, std::string message, std::string tls_problem)
     : std::runtime_error(text_of(status, message)
                          + (tls_problem.empty() ? "" : ": " + tls_problem)),
-      status(status), message(std::move(message)), tls_problem(std::move(tls_problem)) {}
+      status(status), cause(cause_of(message)), message(std::move(message)),
+      tls_problem(std::move(tls_problem)) {}
 
 call_failed::call_failed(const call_status& failure)
     : call_failed(failure.connection_problem.empty()

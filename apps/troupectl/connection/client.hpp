@@ -76,6 +76,7 @@ public:
   explicit call_failed(const clients::call_status& failure);
 
   int status;          // gRPC's number
+  errc cause;          // `errc::none` if the message is not a known one
   std::string message; // as it came
   std::string detail;  // why there is no connection, if that is what failed
   /// Set instead of `detail` if a TLS handshake failed. It is also part of what().

@@ -71,7 +71,7 @@ int auth_enable(context& it) {
   try {
     cluster.call(pb::AuthEnableRequest{});
   } catch (const call_failed& error) {
-    if (error.message != "etcdserver: root user does not have root role")
+    if (error.cause != errc::root_role_missing)
       throw;
     pb::AuthRoleAddRequest add;
     add.set_name("root");

@@ -116,8 +116,9 @@ void refuse_if_running(context& it, const pb::Member& member) {
 pb::MemberAddResponse add_after_removal(context& it, const pb::MemberAddRequest& request) try {
   return it.client().call(request);
 } catch (const call_failed& failure) {
-  if (failure.status != status_deadline_exceeded
-      && !failure.message.starts_with(status_of(errc::timeout).text))
+  constexpr std::array timeouts{errc::timeout, errc::timeout_leader_failure,
+                                errc::timeout_connection_lost, errc::timeout_waiting_for_apply};
+  if (failure.status != status_deadline_exceeded && !std::ranges::contains(timeouts, failure.cause))
     throw;
   return it.client().call(request);
 }

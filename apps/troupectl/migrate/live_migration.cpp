@@ -166,7 +166,7 @@ private:
     } catch (const call_failed& error) {
       // Another member may have raised the fence meanwhile.
       if (error.status != static_cast<int>(grpc_code::data_loss)
-          && !error.message.ends_with("lease already exists"))
+          && error.cause != errc::lease_exists)
         throw;
     }
     ids.push_back(marker);

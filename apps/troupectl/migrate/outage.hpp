@@ -19,7 +19,7 @@ auto retry_during_outage(Function calls) {
       // etcd 3.4 reports a timeout of its own with the status Unknown.
       const bool transient = error.status == status_unavailable
                              || error.status == status_deadline_exceeded
-                             || error.message == "context deadline exceeded";
+                             || error.cause == errc::deadline_exceeded;
       if (!transient || std::chrono::steady_clock::now() >= deadline)
         throw;
     }

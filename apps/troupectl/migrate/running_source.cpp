@@ -28,7 +28,7 @@ auto at_endpoint(const std::string& endpoint, Function calls) {
   } catch (const call_failed& error) {
     // etcd 3.4 refuses a snapshot with the status Unknown.
     const bool needs_root =
-      error.message.ends_with("permission denied") || error.message.ends_with("user name is empty");
+      error.cause == errc::permission_denied || error.cause == errc::user_empty;
     throw command_failed(exit_error,
                          endpoint + ": " + error.what()
                            + (needs_root ? "; set --user to a user with the root role" : ""),
@@ -125,9 +125,9 @@ bool checks_passwords(client& member) try {
   member.call(pb::AuthenticateRequest{});
   return true;
 } catch (const call_failed& error) {
-  if (error.message.ends_with("authentication is not enabled"))
+  if (error.cause == errc::auth_not_enabled)
     return false;
-  if (error.message.ends_with("invalid user ID or password"))
+  if (error.cause == errc::auth_failed)
     return true;
   throw;
 }

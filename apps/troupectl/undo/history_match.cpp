@@ -1,6 +1,5 @@
 #include "apps/troupectl/undo/history_match.hpp"
 
-#include "actors/grpc/status_table.hpp"
 #include "apps/troupectl/changes/change_source.hpp"
 #include "apps/troupectl/transfer/range_difference.hpp"
 
@@ -32,7 +31,7 @@ history_match match_keys(const scratch_store& backup, std::int64_t revision,
     return compare(revision, [](const key_difference&) {}) == 0 ? history_match::same
                                                                 : history_match::other;
   } catch (const call_failed& error) {
-    if (error.message != status_of(errc::compacted).text)
+    if (error.cause != errc::compacted)
       throw;
   }
   auto match = history_match::unknown;

@@ -1,4 +1,3 @@
-#include "actors/grpc/status_table.hpp"
 #include "actors/runtime/text/count_text.hpp"
 #include "apps/troupectl/authors/author_text.hpp"
 #include "apps/troupectl/authors/revision_time.hpp"
@@ -321,7 +320,7 @@ private:
         plan_difference(range, std::bind_front(&range_pages::next, &history), reader);
       }
     } catch (const call_failed& error) {
-      if (error.message != status_of(errc::compacted).text)
+      if (error.cause != errc::compacted)
         throw;
       throw command_failed(exit_error, "revision " + std::to_string(revision)
                                          + " is compacted; read it from a backup with --from");
@@ -495,7 +494,7 @@ private:
       current_header(std::strtoll(inverse.substr(inverse.find('=') + 1).c_str(), nullptr, 10));
       return 0;
     } catch (const call_failed& error) {
-      return error.message == status_of(errc::compacted).text ? current_header().revision() : 0;
+      return error.cause == errc::compacted ? current_header().revision() : 0;
     }
   }
 
@@ -518,11 +517,11 @@ private:
     try {
       writer_.write(std::move(batch));
     } catch (const call_failed& error) {
-      const bool too_large = error.message == status_of(errc::too_many_ops).text
-                             || error.message == status_of(errc::request_too_large).text
-                             || error.message.find("larger than max") != std::string::npos;
+      const bool too_large = error.cause == errc::too_many_ops
+                             || error.cause == errc::request_too_large
+                             || error.cause == errc::message_too_large;
       std::string remedy = "; resume it as shown above";
-      if (error.message == status_of(errc::no_space).text)
+      if (error.cause == errc::no_space)
         remedy = space_remedy();
       else if (too_large)
         remedy += count > 1 ? " with a lower --max-txn-ops" : " without --max-request-bytes";

@@ -30,7 +30,7 @@ void undo_writer::write(std::vector<undo_step> steps) {
     try {
       attempt(steps);
     } catch (const call_failed& error) {
-      if (error.message != status_of(errc::no_space).text || retries-- == 0)
+      if (error.cause != errc::no_space || retries-- == 0)
         throw;
       std::this_thread::sleep_for(std::chrono::milliseconds{100});
     }
@@ -45,14 +45,15 @@ void undo_writer::attempt(std::vector<undo_step>& steps) {
     done_count += std::ssize(steps);
     steps.clear();
   } catch (const call_failed& error) {
-    if (steps.size() == 1
-        && (error.message == status_of(errc::request_too_large).text
-            || error.message.starts_with(status_of(errc::message_too_large).text))) {
+    // `cause` would include the client's own limit, which the user can lift.
+    if (const auto refusal = errc_of(error.message);
+        steps.size() == 1
+        && (refusal == errc::request_too_large || refusal == errc::message_too_large)) {
       fail(steps.front(), "with its guard, it exceeds the server's --max-request-bytes");
       return steps.clear();
     }
     lease_ended_.clear();
-    if (error.message != status_of(errc::lease_not_found).text
+    if (error.cause != errc::lease_not_found
         || std::erase_if(steps, [&](const auto& step) { return skip_if_lease_ended(step); }) == 0)
       throw;
   }

@@ -57,6 +57,22 @@ TEST(retry_rules, error_of_a_step_in_a_lock_call_is_no_refusal) {
   EXPECT_FALSE(is_refusal(rpc_method::election_campaign, status));
 }
 
+TEST(retry_rules, each_error_is_recognized_bare_and_wrapped) {
+  for (int number = 0; number <= static_cast<int>(errc::invalid_quota); ++number) {
+    const auto& row = status_of(static_cast<errc>(number));
+    EXPECT_EQ(errc_of(row.text), row.error) << row.text;
+    EXPECT_EQ(cause_of("rpc error: desc = " + std::string{row.text}), row.error) << row.text;
+  }
+  EXPECT_EQ(cause_of("mvcc: required revision has been compacted"), errc::compacted);
+  EXPECT_EQ(cause_of("Sent message larger than max (9 vs. 5)"), errc::message_too_large);
+}
+
+TEST(retry_rules, wrapped_error_or_oversized_response_is_no_refusal) {
+  for (const auto* message :
+       {"relay: etcdserver: no leader", "Received message larger than max (9 vs. 5)"})
+    EXPECT_FALSE(is_refusal(rpc_method::kv_put, {grpc_code::unavailable, message})) << message;
+}
+
 TEST(retry_rules, oversized_request_is_a_refusal) {
   EXPECT_TRUE(is_refusal(rpc_method::kv_put, {grpc_code::resource_exhausted,
                                               "grpc: received message larger than max (9 vs. 5)"}));
