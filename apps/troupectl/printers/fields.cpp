@@ -12,10 +12,10 @@ const char* word(bool value) {
 }
 
 /// `"Name" : value`, one per line.
-class fields_printer : public refusing_printer {
+class fields_printer : public printer {
 public:
   fields_printer(print_options options, std::ostream& out)
-      : refusing_printer("fields"), options_(options), out_(out) {}
+      : printer("fields"), options_(options), out_(out) {}
 
   void put(const pb::PutResponse& response) override {
     header(response.header());

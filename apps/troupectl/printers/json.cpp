@@ -27,23 +27,10 @@ std::string list_or_null(const List& all, Print print) {
 
 /// Most answers are the struct of the message; those of leases and watches are structs that Go's
 /// client makes of it, which are spelled out here.
-class json_printer : public refusing_printer {
+class json_printer : public printer {
 public:
   json_printer(print_options options, std::ostream& out)
-      : refusing_printer("json"), options_(options), out_(out) {}
-
-  void put(const pb::PutResponse& response) override {
-    print(response);
-  }
-  void get(const pb::RangeResponse& response) override {
-    print(response);
-  }
-  void del(const pb::DeleteRangeResponse& response) override {
-    print(response);
-  }
-  void txn(const pb::TxnResponse& response) override {
-    print(response);
-  }
+      : printer("json"), options_(options), out_(out) {}
 
   // Without a header: what Go's client makes up at the end of a stream, with no list of events.
   void watch(const pb::WatchResponse& response) override {
@@ -60,10 +47,6 @@ public:
     out_ << embedded(response.header()) << "\"ID\":" << response.id()
          << ",\"TTL\":" << response.ttl() << ",\"Error\":" << go::json_string(response.error())
          << "}\n";
-  }
-
-  void revoke(std::int64_t, const pb::LeaseRevokeResponse& response) override {
-    print(response);
   }
 
   void keep_alive(const pb::LeaseKeepAliveResponse& response) override {
@@ -130,38 +113,9 @@ public:
          << ",\"totalKey\":" << one.total_keys << ",\"totalSize\":" << one.total_bytes
          << ",\"version\":" << go::json_string(one.version) << "}\n";
   }
-  void alarms(const pb::AlarmResponse& response) override {
-    print(response);
-  }
-
-  void move_leader(std::uint64_t, std::uint64_t, const pb::MoveLeaderResponse& response) override {
-    print(response);
-  }
-  void downgrade(std::string_view, const pb::DowngradeResponse& response) override {
-    print(response);
-  }
-  void auth_change(const std::string&, const Message& response,
-                   const pb::ResponseHeader&) override {
-    print(response);
-  }
-  void auth_status(const pb::AuthStatusResponse& response) override {
-    print(response);
-  }
-  void user(const std::string&, const pb::AuthUserGetResponse& response) override {
-    print(response);
-  }
-  void users(const pb::AuthUserListResponse& response) override {
-    print(response);
-  }
-  void role(const std::string&, const pb::AuthRoleGetResponse& response) override {
-    print(response);
-  }
-  void roles(const pb::AuthRoleListResponse& response) override {
-    print(response);
-  }
 
 private:
-  void print(const Message& message) {
+  void print(const Message& message) override {
     out_ << go::json(message, options_.bytes) << '\n';
   }
 

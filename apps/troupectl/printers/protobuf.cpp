@@ -12,22 +12,9 @@ using google::protobuf::Message;
 
 /// The bytes of the message, and nothing behind them. Of an answer about leases Go's client has
 /// only the header in a form that can be encoded, so that is all that etcdctl writes.
-class protobuf_printer : public refusing_printer {
+class protobuf_printer : public printer {
 public:
-  explicit protobuf_printer(std::ostream& out) : refusing_printer("protobuf"), out_(out) {}
-
-  void put(const pb::PutResponse& response) override {
-    print(response);
-  }
-  void get(const pb::RangeResponse& response) override {
-    print(response);
-  }
-  void del(const pb::DeleteRangeResponse& response) override {
-    print(response);
-  }
-  void txn(const pb::TxnResponse& response) override {
-    print(response);
-  }
+  explicit protobuf_printer(std::ostream& out) : printer("protobuf"), out_(out) {}
 
   void watch(const pb::WatchResponse& response) override {
     auto copy = response;
@@ -61,52 +48,9 @@ public:
   void leases(const pb::LeaseLeasesResponse& response) override {
     print(response.header());
   }
-  void member_add(const pb::MemberAddResponse& response) override {
-    print(response);
-  }
-  void member_remove(std::uint64_t, const pb::MemberRemoveResponse& response) override {
-    print(response);
-  }
-  void member_update(std::uint64_t, const pb::MemberUpdateResponse& response) override {
-    print(response);
-  }
-  void member_promote(std::uint64_t, const pb::MemberPromoteResponse& response) override {
-    print(response);
-  }
-  void member_list(const pb::MemberListResponse& response) override {
-    print(response);
-  }
-  void alarms(const pb::AlarmResponse& response) override {
-    print(response);
-  }
-  void move_leader(std::uint64_t, std::uint64_t, const pb::MoveLeaderResponse& response) override {
-    print(response);
-  }
-  void downgrade(std::string_view, const pb::DowngradeResponse& response) override {
-    print(response);
-  }
-  void auth_change(const std::string&, const Message& response,
-                   const pb::ResponseHeader&) override {
-    print(response);
-  }
-  void auth_status(const pb::AuthStatusResponse& response) override {
-    print(response);
-  }
-  void user(const std::string&, const pb::AuthUserGetResponse& response) override {
-    print(response);
-  }
-  void users(const pb::AuthUserListResponse& response) override {
-    print(response);
-  }
-  void role(const std::string&, const pb::AuthRoleGetResponse& response) override {
-    print(response);
-  }
-  void roles(const pb::AuthRoleListResponse& response) override {
-    print(response);
-  }
 
 private:
-  void print(const Message& message) {
+  void print(const Message& message) override {
     message.SerializeToOstream(&out_);
   }
 

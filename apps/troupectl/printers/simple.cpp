@@ -26,7 +26,7 @@ std::string permission_text(const authpb::Permission& one) {
 class simple_printer : public printer {
 public:
   simple_printer(print_options options, std::ostream& out, std::ostream& err)
-      : options_(options), out_(out), err_(err) {}
+      : printer("simple"), options_(options), out_(out), err_(err) {}
 
   void put(const pb::PutResponse& response) override {
     out_ << "OK\n";

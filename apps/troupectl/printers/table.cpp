@@ -30,10 +30,10 @@ std::string centered(const std::string& text, std::size_t width) {
 }
 
 /// As Go's tablewriter frames it: a heading in upper case and centred, cells to the right.
-class table_printer : public refusing_printer {
+class table_printer : public printer {
 public:
   table_printer(print_options options, std::ostream& out)
-      : refusing_printer("table"), safe_(options.safe), out_(out) {}
+      : printer("table"), safe_(options.safe), out_(out) {}
 
   void member_list(const pb::MemberListResponse& response) override {
     frame(rows_of(response));

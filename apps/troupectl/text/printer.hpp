@@ -45,48 +45,120 @@ struct kv_hash_status {
   std::int64_t compacted = -1;
 };
 
+/// By default, a response goes to `print`, and all else is refused.
 class printer {
 public:
+  /// @param format names it in the error for what it cannot print. Must outlive the printer.
+  explicit printer(std::string_view format) : format_(format) {}
   virtual ~printer() = default;
 
-  virtual void put(const pb::PutResponse&) = 0;
-  virtual void get(const pb::RangeResponse&) = 0;
-  virtual void del(const pb::DeleteRangeResponse&) = 0;
-  virtual void txn(const pb::TxnResponse&) = 0;
-  virtual void watch(const pb::WatchResponse&) = 0;
+  virtual void put(const pb::PutResponse& response) {
+    print(response);
+  }
+  virtual void get(const pb::RangeResponse& response) {
+    print(response);
+  }
+  virtual void del(const pb::DeleteRangeResponse& response) {
+    print(response);
+  }
+  virtual void txn(const pb::TxnResponse& response) {
+    print(response);
+  }
+  virtual void watch(const pb::WatchResponse& response) {
+    print(response);
+  }
 
-  virtual void grant(const pb::LeaseGrantResponse&) = 0;
-  virtual void revoke(std::int64_t lease, const pb::LeaseRevokeResponse&) = 0;
-  virtual void keep_alive(const pb::LeaseKeepAliveResponse&) = 0;
+  virtual void grant(const pb::LeaseGrantResponse& response) {
+    print(response);
+  }
+  virtual void revoke(std::int64_t /*lease*/, const pb::LeaseRevokeResponse& response) {
+    print(response);
+  }
+  virtual void keep_alive(const pb::LeaseKeepAliveResponse& response) {
+    print(response);
+  }
   /// `keys`: they were asked for.
-  virtual void time_to_live(const pb::LeaseTimeToLiveResponse&, bool keys) = 0;
-  virtual void leases(const pb::LeaseLeasesResponse&) = 0;
+  virtual void time_to_live(const pb::LeaseTimeToLiveResponse& response, bool /*keys*/) {
+    print(response);
+  }
+  virtual void leases(const pb::LeaseLeasesResponse& response) {
+    print(response);
+  }
 
-  virtual void member_add(const pb::MemberAddResponse&) = 0;
-  virtual void member_remove(std::uint64_t member, const pb::MemberRemoveResponse&) = 0;
-  virtual void member_update(std::uint64_t member, const pb::MemberUpdateResponse&) = 0;
-  virtual void member_promote(std::uint64_t member, const pb::MemberPromoteResponse&) = 0;
-  virtual void member_list(const pb::MemberListResponse&) = 0;
+  virtual void member_add(const pb::MemberAddResponse& response) {
+    print(response);
+  }
+  virtual void member_remove(std::uint64_t /*member*/, const pb::MemberRemoveResponse& response) {
+    print(response);
+  }
+  virtual void member_update(std::uint64_t /*member*/, const pb::MemberUpdateResponse& response) {
+    print(response);
+  }
+  virtual void member_promote(std::uint64_t /*member*/, const pb::MemberPromoteResponse& response) {
+    print(response);
+  }
+  virtual void member_list(const pb::MemberListResponse& response) {
+    print(response);
+  }
 
-  virtual void health(const std::vector<endpoint_health>&) = 0;
-  virtual void status(const std::vector<endpoint_status>&) = 0;
-  virtual void hash(const std::vector<endpoint_hash>&) = 0;
-  virtual void alarms(const pb::AlarmResponse&) = 0;
-  virtual void move_leader(std::uint64_t from, std::uint64_t to, const pb::MoveLeaderResponse&) = 0;
+  virtual void health(const std::vector<endpoint_health>&) {
+    refuse();
+  }
+  virtual void status(const std::vector<endpoint_status>&) {
+    refuse();
+  }
+  virtual void hash(const std::vector<endpoint_hash>&) {
+    refuse();
+  }
+  virtual void alarms(const pb::AlarmResponse& response) {
+    print(response);
+  }
+  virtual void move_leader(std::uint64_t /*from*/, std::uint64_t /*to*/,
+                           const pb::MoveLeaderResponse& response) {
+    print(response);
+  }
   /// `action`: "validate", "enable" or "cancel".
-  virtual void downgrade(std::string_view action, const pb::DowngradeResponse&) = 0;
-  virtual void kv_hash(const kv_hash_status&) = 0;
-  virtual void snapshot(const snapshot_status&) = 0;
+  virtual void downgrade(std::string_view /*action*/, const pb::DowngradeResponse& response) {
+    print(response);
+  }
+  virtual void kv_hash(const kv_hash_status&) {
+    refuse();
+  }
+  virtual void snapshot(const snapshot_status&) {
+    refuse();
+  }
 
   /// Prints the response to a change of a user or a role, which has only a header. `summary` is
   /// the line of the simple format.
-  virtual void auth_change(const std::string& summary, const google::protobuf::Message& response,
-                           const pb::ResponseHeader& header) = 0;
-  virtual void auth_status(const pb::AuthStatusResponse&) = 0;
-  virtual void user(const std::string& name, const pb::AuthUserGetResponse&) = 0;
-  virtual void users(const pb::AuthUserListResponse&) = 0;
-  virtual void role(const std::string& name, const pb::AuthRoleGetResponse&) = 0;
-  virtual void roles(const pb::AuthRoleListResponse&) = 0;
+  virtual void auth_change(const std::string& /*summary*/,
+                           const google::protobuf::Message& response, const pb::ResponseHeader&) {
+    print(response);
+  }
+  virtual void auth_status(const pb::AuthStatusResponse& response) {
+    print(response);
+  }
+  virtual void user(const std::string& /*name*/, const pb::AuthUserGetResponse& response) {
+    print(response);
+  }
+  virtual void users(const pb::AuthUserListResponse& response) {
+    print(response);
+  }
+  virtual void role(const std::string& /*name*/, const pb::AuthRoleGetResponse& response) {
+    print(response);
+  }
+  virtual void roles(const pb::AuthRoleListResponse& response) {
+    print(response);
+  }
+
+private:
+  /// Prints any response as a whole message.
+  virtual void print(const google::protobuf::Message&) {
+    refuse();
+  }
+
+  [[noreturn]] void refuse() const;
+
+  std::string_view format_;
 };
 
 /// Keys and values in JSON.
