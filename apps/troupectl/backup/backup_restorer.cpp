@@ -5,12 +5,12 @@
 #include "apps/troupectl/backup/time_selection.hpp"
 #include "apps/troupectl/encryption/key_flags.hpp"
 #include "storage/changes/replayer.hpp"
-#include "storage/etcd/database.hpp"
-#include "storage/etcd/migration_fence.hpp"
 #include "storage/etcd/schema.hpp"
 #include "storage/fs/temporary_file.hpp"
 #include "storage/storage_error.hpp"
 
+#include <algorithm>
+#include <boost/algorithm/string/replace.hpp>
 #include <fmt/format.h>
 #include <ostream>
 #include <ranges>
@@ -60,37 +60,28 @@ restored_directory backup_restorer::restore(const backup_moment& moment, restore
       continue;
     }
     order.backup = file.path();
-    check_alarms(*base, order);
+    const auto name = "backup file " + base->file();
+    order.confirm_import = [&](const etcd::import_report& report) {
+      if (std::ranges::contains(report.alarms, etcd::alarm_record::corrupt,
+                                &etcd::alarm_record::type))
+        warn(name
+             + " has a CORRUPT alarm: the etcd members disagreed about their data. "
+               "'backup restore' needs --ignore-corrupt-alarm for it");
+    };
     order.replay = [&](changes::replayer& store, const auto&, auto&) {
       const auto last = replay(*base, moment, store);
       if (order.recovery)
         *order.recovery = describe_discarded(files_, catalog_, moment, last, store.store());
     };
-    return run_restore(order, shown_);
+    try {
+      return run_restore(order, shown_);
+    } catch (const storage::storage_error& error) {
+      throw storage::storage_error{
+        error.code(), boost::replace_first_copy(std::string{error.what()}, order.backup, name)};
+    }
   }
 } catch (const backup_damaged& error) {
   fail(error.what(), {.segment = moment.bases.back().first_segment()});
-}
-
-/// Lets the import pass the fence of `migrate --live`, which consists of CORRUPT alarms.
-void backup_restorer::check_alarms(const troupepb::BackupBase& base, restore_order& order) {
-  if (!etcd::is_etcd_file(order.backup))
-    return;
-  const etcd::database file{order.backup};
-  std::vector<std::uint64_t> ids;
-  for (auto records = file.pages().open(etcd::bucket::alarm); records.next();)
-    if (const auto alarm = etcd::decode_alarm(records.key());
-        alarm && alarm->type == etcd::alarm_record::corrupt)
-      ids.push_back(alarm->member.value);
-  if (!ids.empty() && !etcd::is_migration_fence(ids)) {
-    const auto text = "backup file " + base.file()
-                      + " has a CORRUPT alarm: the etcd members disagreed about their data. "
-                        "'backup restore' needs --ignore-corrupt-alarm for it";
-    if (!order.import_options.ignore_corrupt_alarm)
-      throw command_failed(exit_error, text);
-    warn(text);
-  }
-  order.import_options.ignore_corrupt_alarm = true;
 }
 
 troupepb::BackupSegment backup_restorer::read_segment(const troupepb::BackupBase& base,

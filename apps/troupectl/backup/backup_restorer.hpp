@@ -24,8 +24,8 @@ public:
   /// Takes the time of `query` by the wall clock.
   backup_moment find(const moment_query& query);
 
-  /// Sets `backup` and `replay` of `order`, fills its `recovery`, and runs it. Uses the newest
-  /// intact base.
+  /// Sets `backup`, `confirm_import` and `replay` of `order`, fills its `recovery`, and runs it.
+  /// Uses the newest intact base.
   restored_directory restore(const backup_moment& moment, restore_order order);
 
   /// The number of the cluster's hashes that replays have reproduced.
@@ -38,7 +38,6 @@ public:
   [[noreturn]] void fail(const std::string& damage, const moment_query& query);
 
 private:
-  void check_alarms(const troupepb::BackupBase& base, restore_order& order);
   troupepb::BackupSegment read_segment(const troupepb::BackupBase& base, std::uint64_t number);
   /// Returns the number of the last segment that it has read.
   std::uint64_t replay(const troupepb::BackupBase& base, const backup_moment& moment,
