@@ -59,6 +59,17 @@ bool has_pending_end_signal() {
   return sigismember(&pending, SIGINT) == 1 || sigismember(&pending, SIGTERM) == 1;
 }
 
+/// Returns whether a node or relay is ready within `readiness_patience`, and before an end signal.
+template <class Server>
+bool await_ready_or_signal(Server& server) {
+  constexpr std::chrono::milliseconds slice{100};
+  for (auto waited = slice; !has_pending_end_signal() && waited <= readiness_patience;
+       waited += slice)
+    if (server.await_ready(slice))
+      return true;
+  return false;
+}
+
 /// Waits for the first signal; the next one has its default effect: the process ends at once.
 int wait_for_end() {
   auto awaited = end_signals();
@@ -275,12 +286,6 @@ void check_working_directory(const std::filesystem::path& data_dir) {
                    std::filesystem::absolute(data_dir).string(), cause));
 }
 
-bool is_end_signal_pending() {
-  sigset_t pending;
-  sigpending(&pending);
-  return sigismember(&pending, SIGINT) == 1 || sigismember(&pending, SIGTERM) == 1;
-}
-
 [[noreturn]] void end_now(const std::string& reason) {
   log::fatal("stopping the server after a fatal error", {{"error", reason}});
   log::flush();
@@ -330,12 +335,7 @@ int serve(const options::server_options& wanted) {
   storage::pinned_paths pins;
   pins.pin(config.data_dir);
   const watchdog pings{*running};
-  constexpr std::chrono::milliseconds slice{100};
-  bool ready = false;
-  for (auto waited = slice; !ready && !has_pending_end_signal() && waited <= readiness_patience;
-       waited += slice)
-    ready = running->await_ready(slice);
-  if (ready)
+  if (await_ready_or_signal(*running))
     log::info("published local member to cluster through raft",
               {{"local-member-id", fmt::format("{:x}", running->id().value)},
                {"cluster-id", fmt::format("{:x}", running->cluster().value)}});
@@ -389,12 +389,7 @@ int serve(const options::relay_options& wanted) {
              {"listen-client-urls", texts_of(running->client_addresses())},
              {"listen-metrics-urls", texts_of(running->metrics_addresses())},
              {"listen-subscription-urls", texts_of(running->subscription_addresses())}});
-  constexpr std::chrono::milliseconds slice{100};
-  bool ready = false;
-  for (auto waited = slice; !ready && !is_end_signal_pending() && waited <= readiness_patience;
-       waited += slice)
-    ready = running->await_ready(slice);
-  if (ready)
+  if (await_ready_or_signal(*running))
     log::info("ready to serve client requests");
   else
     log::warn("the relay has no upstream watch yet; it reports unhealthy and keeps trying");
