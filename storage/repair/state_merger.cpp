@@ -1,3 +1,16 @@
+// A merge rebuilds the state of the first copy, the base, in four steps:
+//
+// 1. Copy the records: users and roles, members, metadata, v2 keys and leases.
+// 2. Copy the keys. With history, these are the versions at the compacted revision, and then each
+//    event with its version. Otherwise they are the newest versions, attached to their leases.
+// 3. Hash the keys, and compare with the base's digest. A match shows that no gap has cost a key.
+//    A mismatch that no gap explains is a gap over all keys.
+// 4. Write the base's revision and log position with the new digest, and flush.
+//
+// Each scan reads the base until a read fails, and continues with an exact copy that has the same
+// data. If none can, the keys up to the next readable one are a gap. A merge with history stops
+// there; otherwise the remaining copies fill the gap with data of another time.
+
 #include "storage/repair/state_merger.hpp"
 
 #include "messages/feature_level.hpp"

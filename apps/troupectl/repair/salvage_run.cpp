@@ -1,3 +1,15 @@
+// A salvage has five steps:
+//
+// 1. Open each member's store twice: with its own manifest, and with one that is rebuilt from its
+//    table files. If a log begins with the first entry, an empty store is a source too.
+// 2. Read the intact entries of all Raft logs, and join them into one log.
+// 3. Merge the stores. The base is the one that the log brings furthest, and the others fill what
+//    it cannot read. If gaps remain, try the other exact stores that the log brings as far.
+// 4. Replay the log on the merged store up to the first hole. Keep the later puts for `import`.
+// 5. Check that enough logs were complete to hold every acknowledged write.
+//
+// Steps 3 to 5 add a shortfall for each possible loss.
+
 #include "apps/troupectl/repair/salvage_run.hpp"
 
 #include "actors/node/data/bootstrap_id_file.hpp"
@@ -71,7 +83,13 @@ std::string describe_keys(const mvcc::merge_gap& gap) {
                      gap.end ? bound(*gap.end, "before", "up to and including") : "");
 }
 
-/// Returns an empty text for records that a restore drops.
+/// A gap loses data only in a family that a restore keeps.
+bool is_loss(const mvcc::merge_gap& gap) {
+  return gap.where == family::data || gap.where == family::lease || gap.where == family::auth
+         || gap.where == family::v2;
+}
+
+/// @pre `is_loss(gap)`
 std::string describe(const mvcc::merge_gap& gap) {
   switch (gap.where) {
   case family::data:
@@ -80,10 +98,8 @@ std::string describe(const mvcc::merge_gap& gap) {
     return "Some leases may be missing or outdated. Keys whose lease is lost get one of an hour";
   case family::auth:
     return "Users, roles and quotas may be missing or outdated, and authentication may be off";
-  case family::v2:
-    return "The keys of the v2 API are lost";
   default:
-    return {};
+    return "The keys of the v2 API are lost";
   }
 }
 
@@ -238,7 +254,7 @@ std::vector<mvcc::merge_gap> salvage_run::merge(const source& base) {
   engine_ = std::make_unique<storage::rocksdb_engine>(
     directory, storage::rocksdb_options{.yields_to_writes = false});
   auto gaps = mvcc::merge_states(copies, *engine_, mvcc::merge_scope::newest_keys, poll_);
-  std::erase_if(gaps, [](const auto& gap) { return describe(gap).empty(); });
+  std::erase_if(gaps, std::not_fn(is_loss));
   return gaps;
 }
 
