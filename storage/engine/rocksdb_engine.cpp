@@ -9,6 +9,8 @@
 #include "storage/engine/rocksdb_file_checksum.hpp"
 #include "storage/engine/rocksdb_logger.hpp"
 #include "storage/engine/rocksdb_options.hpp"
+#include "storage/engine/rocksdb_read_retries.hpp"
+#include "storage/engine/rocksdb_unsynced_options.hpp"
 #include "storage/engine/rocksdb_view.hpp"
 
 #include <algorithm>
@@ -164,7 +166,11 @@ rocksdb_engine::rocksdb_engine(const std::filesystem::path& directory, rocksdb_o
     prepare_directory(directory);
   const auto present = check_families(directory);
   db_->directory = directory;
-  db_->env = make_guarded_env(directory.string(), options.retries_reads);
+  auto files = rocksdb::FileSystem::Default();
+  if (options.retries_reads)
+    files = std::make_shared<rocksdb_read_retries>(files);
+  db_->env =
+    make_guarded_env(directory.string(), std::make_shared<rocksdb_unsynced_options>(files));
   // Some of RocksDB's errors name no file.
   if (auto& report = options.listener.on_background_error)
     report = [report, directory](const storage_error& failure) {

@@ -5,14 +5,10 @@
 #include "storage/fs/pinned_paths.hpp"
 #include "storage/storage_error.hpp"
 
-#include <atomic>
 #include <cerrno>
-#include <chrono>
-#include <filesystem>
 #include <functional>
 #include <rocksdb/file_system.h>
 #include <system_error>
-#include <thread>
 #include <utility>
 
 namespace troupe::storage {
@@ -24,63 +20,10 @@ using rocksdb::IODebugContext;
 using rocksdb::IOOptions;
 using rocksdb::IOStatus;
 
-/// Repeats a failed read, so that a short outage of the disk does not count as damage. Once that
-/// has not helped, reads of the file fail at once for a while.
-class retrying_file final : public rocksdb::FSRandomAccessFileOwnerWrapper {
-public:
-  using FSRandomAccessFileOwnerWrapper::FSRandomAccessFileOwnerWrapper;
-
-  IOStatus Read(std::uint64_t offset, std::size_t bytes, const IOOptions& options,
-                rocksdb::Slice* result, char* scratch, IODebugContext* debug) const override {
-    using std::chrono::milliseconds, std::chrono::steady_clock;
-    for (milliseconds pause{50};; pause *= 2) {
-      auto status = target()->Read(offset, bytes, options, result, scratch, debug);
-      if (status.ok() || steady_clock::now() < no_retry_until_.load())
-        return status;
-      if (pause > milliseconds{800}) {
-        no_retry_until_ = steady_clock::now() + std::chrono::seconds{10};
-        return status;
-      }
-      std::this_thread::sleep_for(pause);
-    }
-  }
-
-private:
-  mutable std::atomic<std::chrono::steady_clock::time_point> no_retry_until_;
-};
-
-/// RocksDB writes an OPTIONS file at each start and for each new column family, and only tools read
-/// it. So neither the file nor its name is synced.
-bool is_options_file(const std::string& path) {
-  return std::filesystem::path{path}.filename().string().starts_with("OPTIONS-");
-}
-
-class unsynced_file final : public rocksdb::FSWritableFileOwnerWrapper {
-public:
-  using FSWritableFileOwnerWrapper::FSWritableFileOwnerWrapper;
-
-  IOStatus Fsync(const IOOptions& /*options*/, IODebugContext* /*debug*/) override {
-    return IOStatus::OK();
-  }
-};
-
-class store_directory final : public rocksdb::FSDirectoryWrapper {
-public:
-  using FSDirectoryWrapper::FSDirectoryWrapper;
-
-  IOStatus FsyncWithDirOptions(const IOOptions& options, IODebugContext* debug,
-                               const rocksdb::DirFsyncOptions& cause) override {
-    return is_options_file(cause.renamed_new_name)
-             ? IOStatus::OK()
-             : FSDirectoryWrapper::FsyncWithDirOptions(options, debug, cause);
-  }
-};
-
 class guarded_rocksdb_files final : public rocksdb::FileSystemWrapper {
 public:
-  guarded_rocksdb_files(std::string directory, bool retries_reads)
-      : FileSystemWrapper(Default()), directory_(std::move(directory)),
-        retries_reads_(retries_reads) {}
+  guarded_rocksdb_files(const std::shared_ptr<FileSystem>& files, std::string directory)
+      : FileSystemWrapper(files), directory_(std::move(directory)) {}
 
   const char* Name() const override {
     return "TroupeGuardedFileSystem";
@@ -97,19 +40,13 @@ public:
   IOStatus NewRandomAccessFile(const std::string& path, const FileOptions& options,
                                std::unique_ptr<rocksdb::FSRandomAccessFile>* file,
                                IODebugContext* debug) override {
-    auto status =
-      guarded([&] { return target()->NewRandomAccessFile(path, options, file, debug); });
-    if (status.ok() && retries_reads_)
-      *file = std::make_unique<retrying_file>(std::move(*file));
-    return status;
+    return guarded([&] { return target()->NewRandomAccessFile(path, options, file, debug); });
   }
 
   IOStatus NewWritableFile(const std::string& path, const FileOptions& options,
                            std::unique_ptr<rocksdb::FSWritableFile>* file,
                            IODebugContext* debug) override {
     auto status = guarded([&] { return target()->NewWritableFile(path, options, file, debug); });
-    if (status.ok() && is_options_file(path))
-      *file = std::make_unique<unsynced_file>(std::move(*file));
     // RocksDB opens a WAL although it is disabled. It stays empty, and needs no name.
     if (status.ok() && path.ends_with(".log"))
       return target()->DeleteFile(path, {}, debug);
@@ -117,15 +54,6 @@ public:
       pins_.clear();
       pins_.pin(path);
     }
-    return status;
-  }
-
-  IOStatus NewDirectory(const std::string& path, const IOOptions& options,
-                        std::unique_ptr<rocksdb::FSDirectory>* directory,
-                        IODebugContext* debug) override {
-    auto status = target()->NewDirectory(path, options, directory, debug);
-    if (status.ok())
-      *directory = std::make_unique<store_directory>(std::move(*directory));
     return status;
   }
 
@@ -167,15 +95,14 @@ private:
   }
 
   const std::string directory_;
-  const bool retries_reads_;
   pinned_paths pins_;
 };
 
 } // namespace
 
-std::unique_ptr<rocksdb::Env> make_guarded_env(const std::string& directory, bool retries_reads) {
-  return rocksdb::NewCompositeEnv(
-    std::make_shared<guarded_rocksdb_files>(directory, retries_reads));
+std::unique_ptr<rocksdb::Env> make_guarded_env(const std::string& directory,
+                                               const std::shared_ptr<rocksdb::FileSystem>& files) {
+  return rocksdb::NewCompositeEnv(std::make_shared<guarded_rocksdb_files>(files, directory));
 }
 
 } // namespace troupe::storage
