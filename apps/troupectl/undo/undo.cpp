@@ -22,7 +22,6 @@
 
 #include <algorithm>
 #include <cstdio>
-#include <cstdlib>
 #include <functional>
 #include <optional>
 #include <set>
@@ -462,9 +461,8 @@ private:
       return plan_.save();
     // This revision includes what other clients wrote while the question was open.
     const auto now = current_header();
-    plan_.header = {now.cluster_id(), "--to-revision=" + std::to_string(now.revision())
-                                        + (attaches_leases_ ? " --include-leased" : "")
-                                        + selection_arguments(it_)};
+    plan_.header = {now.cluster_id(), now.revision(),
+                    (attaches_leases_ ? " --include-leased" : "") + selection_arguments(it_)};
     plan_.save();
   }
 
@@ -477,25 +475,20 @@ private:
 
   /// Runs before the first write, so that even a killed process has printed them.
   void print_commands() {
-    auto inverse = plan_.header.inverse_arguments;
-    const auto* title = "To undo this: ";
-    if (const auto now = resumed_ && step_count_ > 0 ? revision_if_start_is_compacted() : 0) {
-      inverse.replace(0, inverse.find(' '), "--to-revision=" + std::to_string(now));
-      title = "To undo this, except what an earlier attempt wrote: ";
-    }
-    it_.err << title << command_with(inverse)
+    const bool is_partial = resumed_ && step_count_ > 0 && is_compacted(plan_.header.revision);
+    const auto revision = is_partial ? current_header().revision() : plan_.header.revision;
+    it_.err << (is_partial ? "To undo this, except what an earlier attempt wrote: "
+                           : "To undo this: ")
+            << command_with("--to-revision=" + std::to_string(revision)
+                            + plan_.header.inverse_arguments)
             << "\nIf interrupted: " << command_with("--resume=" + shell_word(plan_.path())) << '\n';
   }
 
-  /// Returns the current revision if the one at which the plan was saved is compacted, or else 0.
-  std::int64_t revision_if_start_is_compacted() {
-    const auto& inverse = plan_.header.inverse_arguments;
-    try {
-      current_header(std::strtoll(inverse.substr(inverse.find('=') + 1).c_str(), nullptr, 10));
-      return 0;
-    } catch (const call_failed& error) {
-      return error.cause == errc::compacted ? current_header().revision() : 0;
-    }
+  bool is_compacted(std::int64_t revision) try {
+    current_header(revision);
+    return false;
+  } catch (const call_failed& error) {
+    return error.cause == errc::compacted;
   }
 
   void write_plan() {

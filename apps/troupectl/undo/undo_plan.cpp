@@ -5,6 +5,7 @@
 #include "storage/fs/crc32c.hpp"
 #include "storage/fs/temporary_file.hpp"
 
+#include <algorithm>
 #include <cstdlib>
 #include <fcntl.h>
 
@@ -12,7 +13,7 @@ namespace troupe::ctl {
 
 namespace {
 
-constexpr std::string_view plan_format = "troupe undo plan 1";
+constexpr std::string_view plan_format = "troupe undo plan 2";
 constexpr std::size_t max_record_bytes = 1 << 30;
 
 std::uint32_t checksum_of(std::string_view bytes) {
@@ -35,10 +36,19 @@ undo_plan::undo_plan() : file_(temporary_file::unnamed(scratch_directory()).path
 undo_plan::undo_plan(const std::string& path) : path_(path), file_(path) {
   if (!file_)
     fail_plan("open " + path);
-  if (read_record() != plan_format)
+  const auto format = read_record();
+  if (format != plan_format && format != "troupe undo plan 1")
     throw command_failed(exit_error, path + " has a format that this troupectl does not know");
   header.cluster_id = cli::parse_number<std::uint64_t>(read_record()).value_or(0);
-  header.inverse_arguments = read_record();
+  auto revision = read_record();
+  if (format == plan_format) {
+    header.inverse_arguments = read_record();
+  } else { // One record has "--to-revision=N" and the other arguments.
+    const auto end = std::min(revision.find(' '), revision.size());
+    header.inverse_arguments = revision.substr(end);
+    revision = revision.substr(0, end).erase(0, revision.find('=') + 1);
+  }
+  header.revision = cli::parse_number<std::int64_t>(revision).value_or(0);
   first_step_offset_ = file_.tellg();
   while (!read_record().empty())
     ++step_count_;
@@ -71,7 +81,7 @@ void undo_plan::save() {
     fail_plan("save the plan in " + scratch_directory().string());
   temporary_file saved{descriptor, path, "cannot write " + path};
   saved.write(record_of(plan_format) + record_of(std::to_string(header.cluster_id))
-              + record_of(header.inverse_arguments));
+              + record_of(std::to_string(header.revision)) + record_of(header.inverse_arguments));
   for_each([&](const undo_step& step) { saved.write(record_of(step.SerializeAsString())); });
   saved.write(record_of(""));
   saved.commit(path);

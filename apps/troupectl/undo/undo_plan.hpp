@@ -8,7 +8,9 @@ namespace troupe::ctl {
 
 struct undo_plan_header {
   std::uint64_t cluster_id = 0;
-  /// The arguments of the undo that reverts this one, quoted for a shell.
+  /// The cluster's revision when the plan was saved. An undo to it reverts this one.
+  std::int64_t revision = 0;
+  /// The other arguments of that undo, quoted for a shell, each after a space.
   std::string inverse_arguments;
 };
 

@@ -59,19 +59,29 @@ const std::string plan_of_format_1 = "18 4154651347\ntroupe undo plan 1"
                                      "9 2149557775\n\010\001\022\005\012\001b\030\011"
                                      "0 0\n";
 
+const std::string plan_of_format_2 =
+  "18 3841065255\ntroupe undo plan 2"
+  "1 3058990603\n7"
+  "1 439140652\n9"
+  "12 4203453955\n --prefix ''"
+  + plan_of_format_1.substr(plan_of_format_1.find("8 528242651"));
+
 undo_plan open_plan(const std::string& bytes) {
   auto file = temporary_file::unnamed(std::filesystem::temp_directory_path());
   file.write(bytes);
   return undo_plan{file.path()};
 }
 
-TEST(UndoPlan, ReadsFormat1AndOmitsFinishedSteps) {
-  auto plan = open_plan(plan_of_format_1 + ".");
-  EXPECT_EQ(plan.header.cluster_id, 7U);
-  EXPECT_EQ(plan.header.inverse_arguments, "--to-revision=9 --prefix ''");
-  std::string steps;
-  plan.for_each([&](const undo_step& step) { steps += step.ShortDebugString(); });
-  EXPECT_EQ(steps, R"(type: DELETE kv { key: "b" mod_revision: 9 })");
+TEST(UndoPlan, ReadsFormats1And2AndOmitsFinishedSteps) {
+  for (const auto& bytes : {plan_of_format_1, plan_of_format_2}) {
+    auto plan = open_plan(bytes + ".");
+    EXPECT_EQ(plan.header.cluster_id, 7U);
+    EXPECT_EQ(plan.header.revision, 9);
+    EXPECT_EQ(plan.header.inverse_arguments, " --prefix ''");
+    std::string steps;
+    plan.for_each([&](const undo_step& step) { steps += step.ShortDebugString(); });
+    EXPECT_EQ(steps, R"(type: DELETE kv { key: "b" mod_revision: 9 })");
+  }
 }
 
 TEST(UndoPlan, RejectsEveryTruncationAndAFlippedBitInEveryByte) {
