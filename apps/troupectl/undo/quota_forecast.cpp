@@ -1,7 +1,11 @@
 #include "apps/troupectl/undo/quota_forecast.hpp"
 
+#include "apps/troupectl/quota/fetch_quotas.hpp"
+#include "apps/troupectl/undo/key_reads.hpp"
 #include "storage/quota/verdict.hpp"
 
+#include <algorithm>
+#include <ostream>
 #include <utility>
 
 namespace troupe::ctl {
@@ -48,6 +52,46 @@ bool quota_forecast::refuses(const folder& usage, const troupepb::Quota& limits,
   const auto growth = std::ssize(step.kv().value()) - quota::max_limited_growth_bytes;
   return step.kv().mod_revision() == 0 || usage.bytes / quota::closing_factor >= end
          || (growth > 0 && growth > size_of_(step.kv().key()));
+}
+
+namespace {
+
+bool is_store_full(client& cluster) try {
+  return std::ranges::contains(cluster.call(pb::AlarmRequest{}).alarms(), pb::NOSPACE,
+                               &pb::AlarmMember::alarm);
+} catch (const call_failed&) {
+  return false; // Some releases of etcd list alarms only for root.
+}
+
+} // namespace
+
+quota_verdict forecast_quotas(context& it, undo_plan& plan, bool has_several_transactions) {
+  if (has_several_transactions && is_store_full(it.client())) {
+    it.err << "Warning: the store is full, so it has no room for this undo\n";
+    return {.remedy = general_space_remedy};
+  }
+  const auto quotas = fetch_quotas(it.client());
+  if (quotas.quotas().empty())
+    return {};
+  const auto size_of = [&](const std::string& key) {
+    const auto found = read_key(it.client(), key);
+    return found.kvs().empty() ? 0 : std::ssize(found.kvs(0).value());
+  };
+  quota_forecast now{quotas, false, size_of};
+  quota_forecast compacted{quotas, true, size_of};
+  plan.for_each_batch(it.flags().integer("max-txn-ops"), [&](const std::vector<undo_step>& batch) {
+    now.add(batch);
+    compacted.add(batch);
+  });
+  if (now.refusing_folder().empty())
+    return {.has_quotas = true};
+  it.err << "Warning: the quota of " << it.shown(now.refusing_folder())
+         << (has_several_transactions ? " has" : " may have") << " no room for this undo\n";
+  return {true, compacted.refusing_folder().empty()
+                  ? "Stop the client that fills it. Compact up to the current revision, which "
+                    "needs root and ends all other undos, or raise the quota"
+                  : "Raise the quota of " + it.shown(compacted.refusing_folder())
+                      + ", or delete keys there and compact"};
 }
 
 } // namespace troupe::ctl

@@ -1,6 +1,7 @@
 #pragma once
 
-#include "apps/troupectl/undo/undo_step.hpp"
+#include "apps/troupectl/command.hpp"
+#include "apps/troupectl/undo/undo_plan.hpp"
 #include "storage/quota/quota_table.hpp"
 
 #include <cstdint>
@@ -48,5 +49,16 @@ private:
   std::map<std::string, folder, std::less<>> folders_;
   std::string refusing_folder_;
 };
+
+inline constexpr const char* general_space_remedy = "Make room as 'troupectl status' says";
+
+struct quota_verdict {
+  bool has_quotas = false;
+  /// What to do first. Empty unless a quota is expected to refuse a transaction.
+  std::string remedy = {};
+};
+
+/// Checks that the store and the quotas of prefixes have room for a plan, and warns if not.
+quota_verdict forecast_quotas(context& it, undo_plan& plan, bool has_several_transactions);
 
 } // namespace troupe::ctl

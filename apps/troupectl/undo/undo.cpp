@@ -1,29 +1,22 @@
 #include "actors/runtime/text/count_text.hpp"
-#include "apps/troupectl/authors/author_text.hpp"
-#include "apps/troupectl/authors/revision_time.hpp"
-#include "apps/troupectl/backup/scratch_store.hpp"
-#include "apps/troupectl/backup/timeline_consent.hpp"
-#include "apps/troupectl/command_line/time_text.hpp"
 #include "apps/troupectl/confirm.hpp"
 #include "apps/troupectl/connection_arguments.hpp"
 #include "apps/troupectl/encryption/key_flags.hpp"
 #include "apps/troupectl/progress.hpp"
-#include "apps/troupectl/quota/fetch_quotas.hpp"
 #include "apps/troupectl/system/interrupt.hpp"
 #include "apps/troupectl/text/go_json.hpp"
 #include "apps/troupectl/text/go_text.hpp"
 #include "apps/troupectl/text/safe_text.hpp"
-#include "apps/troupectl/undo/author_filter.hpp"
+#include "apps/troupectl/undo/backup_planning.hpp"
 #include "apps/troupectl/undo/commands.hpp"
-#include "apps/troupectl/undo/history_match.hpp"
+#include "apps/troupectl/undo/key_reads.hpp"
 #include "apps/troupectl/undo/quota_forecast.hpp"
-#include "apps/troupectl/undo/undo_plan.hpp"
+#include "apps/troupectl/undo/undo_planner.hpp"
 #include "apps/troupectl/undo/undo_writer.hpp"
 
 #include <algorithm>
 #include <cstdio>
 #include <functional>
-#include <optional>
 #include <set>
 
 namespace troupe::ctl {
@@ -135,9 +128,7 @@ std::string selection_arguments(const context& it) {
   return text;
 }
 
-constexpr const char* general_remedy = "Make room as 'troupectl status' says";
-
-/// One run of the command: plans, previews, asks and writes.
+/// One run of the command: has the plan made, previews it, asks and writes.
 class undo_run {
 public:
   explicit undo_run(context& it)
@@ -148,12 +139,13 @@ public:
   }
 
   int run() {
+    undo_planner planner{it_, plan_, writer_, progress_};
     if (resumed_)
-      resume();
+      resume(planner);
     else if (it_.flags().given("from"))
-      plan_from_backup();
+      plan_from_backup(it_, ranges_, planner);
     else
-      plan_from_history();
+      planner.plan_from_history(ranges_);
     release_signals();
     preview();
     check_quotas();
@@ -175,184 +167,17 @@ public:
   }
 
 private:
-  void resume() {
+  void resume(undo_planner& planner) {
     const auto cluster_id = it_.client().call(pb::MemberListRequest{}).header().cluster_id();
     if (plan_.header.cluster_id != cluster_id)
       throw command_failed(exit_error, "the plan is for cluster " + go::hex(plan_.header.cluster_id)
                                          + ", but --endpoints leads to " + go::hex(cluster_id));
-    if (!it_.flags().boolean("overwrite"))
-      return;
-    auto earlier = std::exchange(plan_, undo_plan{});
-    plan_.header = earlier.header;
-    earlier.rewind();
-    earlier.for_each([&](const undo_step& step) {
-      const auto found = read_key(step.kv().key());
-      const key_difference change{step.type() == undo_step::PUT ? &step.kv() : nullptr,
-                                  found.kvs().empty() ? nullptr : &found.kvs(0)};
-      if (!is_done(step, found))
-        plan_change(change);
-    });
+    if (it_.flags().boolean("overwrite"))
+      planner.replan();
   }
 
-  pb::RangeResponse read_key(const std::string& key) {
-    pb::RangeRequest request;
-    request.set_key(key);
-    return it_.client().call(request);
-  }
-
-  /// @param revision fails the call if it is compacted.
   pb::ResponseHeader current_header(std::int64_t revision = 0) {
-    pb::RangeRequest request;
-    request.set_key(resumed_ ? first_key_ : ranges_.front().key);
-    request.set_revision(revision);
-    request.set_count_only(true);
-    return it_.client().call(request).header();
-  }
-
-  /// A dry run writes nothing, so it only warns.
-  void reject_history(const backup_moment& moment) {
-    const auto id = moment.end.position().cluster_id();
-    const auto now = current_header().cluster_id();
-    const auto text = "that revision is from another cluster (" + go::hex(id)
-                      + ") than the one at the endpoints (" + go::hex(now)
-                      + (id == now ? ", bootstrapped again or restored" : "")
-                      + "); to write its keys, add --accept-cluster=" + go::hex(id);
-    if (!it_.flags().boolean("dry-run"))
-      throw command_failed(exit_error, text);
-    it_.err << "Warning: " << text << '\n';
-  }
-
-  history_match match_history(const backup_moment& moment) {
-    const auto& position = moment.end.position();
-    if (it_.flags().given("accept-cluster")
-        && parse_accepted_cluster(it_.flags().text("accept-cluster")).id == position.cluster_id())
-      return history_match::same;
-    const auto now = current_header();
-    return now.cluster_id() == position.cluster_id() && now.revision() >= moment.revision
-             ? match_position(it_, position)
-             : history_match::other;
-  }
-
-  void check_keys(const scratch_store& store, const backup_moment& moment, client& reader) {
-    bool confirmed = true;
-    for (const auto& range : ranges_) {
-      const auto match = match_keys(store, moment.revision, range, reader);
-      if (match == history_match::other)
-        return reject_history(moment);
-      confirmed = confirmed && match == history_match::same;
-    }
-    if (!confirmed)
-      it_.err << "Warning: cannot confirm that the backup is of this cluster, and not of an "
-                 "earlier one with the same ID; check the preview\n";
-  }
-
-  std::int64_t now_ms() {
-    try {
-      return cluster_now_ms(it_);
-    } catch (const command_failed&) {
-      return wall_clock_ms(); // etcd does not report its time.
-    }
-  }
-
-  backup_moment find_in_backup(backup_restorer& from) {
-    moment_query query{.timeline = it_.flags().count("timeline"),
-                       .accept_nearby = it_.flags().boolean("accept-nearby")};
-    if (it_.flags().given("to-time"))
-      query.time_ms = parse_time(it_.flags().text("to-time"), now_ms());
-    else
-      query.revision = it_.flags().integer("to-revision");
-    if (query.time_ms)
-      it_.err << "Understood --to-time as " << time_text(*query.time_ms) << ".\n";
-    auto moment = from.find(query);
-    it_.err << "Reading " << moment_text(from.catalog(), moment) << ".\n";
-    return moment;
-  }
-
-  void plan_from_backup() {
-    client reader{bounded(it_.connection())};
-    restore_progress shown(it_);
-    // A signal must not leave the restored store behind.
-    const interrupt on_signal([&] {
-      shown.cancel();
-      reader.cancel();
-      it_.client().cancel();
-    });
-    try {
-      backup_restorer from{it_, shown, it_.flags().text("from")};
-      const auto moment = find_in_backup(from);
-      const auto match = match_history(moment);
-      if (match == history_match::other)
-        reject_history(moment);
-      const scratch_store store{from, moment};
-      shown.hide();
-      if (match == history_match::unknown)
-        check_keys(store, moment, reader);
-      for (const auto& range : ranges_) {
-        const auto pages = store.pages(range);
-        const auto next_page = [&](pb::RangeResponse& page) {
-          shown.check_canceled();
-          return pages(page);
-        };
-        plan_difference(range, next_page, reader);
-      }
-    } catch (...) {
-      if (shown.canceled())
-        throw command_failed(exit_interrupted, "interrupted; nothing was written");
-      rethrow_restore_error();
-    }
-  }
-
-  void plan_from_history() {
-    client reader{bounded(it_.connection())};
-    const auto& flags = it_.flags();
-    const auto revision = flags.given("to-time") ? revision_at(it_, flags.text("to-time"))
-                                                 : flags.integer("to-revision");
-    bool has_author = !flags.given("by");
-    try {
-      for (auto range : ranges_) {
-        if (flags.given("by"))
-          range.revision = authors_.emplace(reader, range, revision, flags.text("by")).revision();
-        has_author = has_author || (authors_ && authors_->has_wanted());
-        if (authors_ && authors_->has_unknown())
-          it_.err << "Warning: some changes have no recorded author, and are not undone\n";
-        range_pages history{reader, {range.key, range.end, revision}};
-        plan_difference(range, std::bind_front(&range_pages::next, &history), reader);
-      }
-    } catch (const call_failed& error) {
-      if (error.cause != errc::compacted)
-        throw;
-      throw command_failed(exit_error, "revision " + std::to_string(revision)
-                                         + " is compacted; read it from a backup with --from");
-    }
-    if (!has_author)
-      it_.err << "Warning: no change of these keys since then is by " << it_.shown(flags.text("by"))
-              << "; 'troupectl log' shows the authors\n";
-  }
-
-  void plan_difference(const paged_range& range, const page_source& earlier, client& reader) {
-    range_pages current{reader, range};
-    std::int64_t compared = 0;
-    const auto next_page = [&](pb::RangeResponse& page) {
-      const bool more = current.next(page);
-      progress_.update(compared += page.kvs_size(), current.count());
-      return more;
-    };
-    for_each_difference(earlier, next_page, std::bind_front(&undo_run::plan_change, this));
-    progress_.hide();
-  }
-
-  void plan_change(const key_difference& change) {
-    const auto step = step_to_undo(change);
-    const auto authors = authors_ ? authors_->of(step.kv().key()) : author_filter::authors{true};
-    if (!authors.has_wanted)
-      return;
-    const auto reason = reason_to_spare(change, it_.flags().boolean("include-leased"));
-    if (authors.other)
-      report_skip(step, "others have changed it too: " + author_text(it_, *authors.other));
-    else if (!reason.empty())
-      report_skip(step, reason);
-    else if (!writer_.skip_if_lease_ended(step))
-      plan_.add(step);
+    return header_at(it_.client(), resumed_ ? first_key_ : ranges_.front().key, revision);
   }
 
   void report_skip(const undo_step& step, std::string_view reason) {
@@ -393,66 +218,21 @@ private:
               << " transactions. This is not atomic: clients can see a partial undo.\n";
   }
 
-  void for_each_batch(const std::function<void(std::vector<undo_step>)>& visit) {
-    undo_batcher batcher{it_.flags().integer("max-txn-ops")};
-    std::vector<undo_step> batch;
-    plan_.for_each([&](const undo_step& step) {
-      if (batcher.add(step) && !batch.empty())
-        visit(std::exchange(batch, {}));
-      batch.push_back(step);
-    });
-    visit(std::move(batch));
-  }
-
-  bool is_store_full() {
-    try {
-      const auto raised = it_.client().call(pb::AlarmRequest{});
-      return std::ranges::count(raised.alarms(), pb::NOSPACE, &pb::AlarmMember::alarm) > 0;
-    } catch (const call_failed&) {
-      return false; // Some releases of etcd list alarms only for root.
-    }
-  }
-
   void check_quotas() {
-    quota_remedy_.clear();
-    if (has_puts_ && transaction_count_ > 1 && is_store_full()) {
-      it_.err << "Warning: the store is full, so it has no room for this undo\n";
-      quota_remedy_ = general_remedy;
+    if (!has_puts_)
       return;
-    }
-    const auto quotas = has_puts_ ? fetch_quotas(it_.client()) : troupepb::ListQuotasResponse{};
-    if (quotas.quotas().empty())
-      return;
-    const auto size_of = [this](const std::string& key) {
-      const auto found = read_key(key);
-      return found.kvs().empty() ? 0 : std::ssize(found.kvs(0).value());
-    };
-    quota_forecast now{quotas, false, size_of};
-    quota_forecast compacted{quotas, true, size_of};
-    for_each_batch([&](const std::vector<undo_step>& batch) {
-      now.add(batch);
-      compacted.add(batch);
-    });
-    writer_.waits_for_quota = now.refusing_folder().empty();
-    if (writer_.waits_for_quota)
-      return;
-    it_.err << "Warning: the quota of " << it_.shown(now.refusing_folder())
-            << (transaction_count_ > 1 ? " has" : " may have") << " no room for this undo\n";
-    quota_remedy_ = compacted.refusing_folder().empty()
-                      ? "Stop the client that fills it. Compact up to the current revision, which "
-                        "needs root and ends all other undos, or raise the quota"
-                      : "Raise the quota of " + it_.shown(compacted.refusing_folder())
-                          + ", or delete keys there and compact";
+    quota_ = forecast_quotas(it_, plan_, transaction_count_ > 1);
+    writer_.waits_for_quota = quota_.has_quotas && quota_.remedy.empty();
   }
 
   /// A single transaction is atomic, so the server may decide.
   bool is_refused() const {
-    return !quota_remedy_.empty() && transaction_count_ > 1;
+    return !quota_.remedy.empty() && transaction_count_ > 1;
   }
 
   std::string space_remedy() {
     return ".\nThe saved plan holds the old values, so a compaction does not lose them.\n"
-           + (quota_remedy_.empty() ? general_remedy : quota_remedy_)
+           + (quota_.remedy.empty() ? general_space_remedy : quota_.remedy)
            + ", and then run: " + command_with("--resume=" + shell_word(plan_.path()));
   }
 
@@ -492,7 +272,8 @@ private:
   }
 
   void write_plan() {
-    for_each_batch(std::bind_front(&undo_run::write_batch, this));
+    plan_.for_each_batch(it_.flags().integer("max-txn-ops"),
+                         std::bind_front(&undo_run::write_batch, this));
     progress_.hide();
     // The history may be gone by now, so the plan may have the only copy of the skipped values.
     const bool keeps_plan = resumed_ && writer_.failed_count > 0;
@@ -540,8 +321,6 @@ private:
   bool json_;
   bool resumed_;
   std::vector<paged_range> ranges_;
-  /// With --by, for the range that is being planned.
-  std::optional<author_filter> authors_;
   undo_plan plan_;
   undo_writer writer_;
   progress progress_;
@@ -551,8 +330,7 @@ private:
   bool attaches_leases_ = false;
   bool has_puts_ = false;
   std::string first_key_;
-  /// Empty unless a quota is expected to refuse a transaction.
-  std::string quota_remedy_;
+  quota_verdict quota_;
 };
 
 int undo(context& it) {

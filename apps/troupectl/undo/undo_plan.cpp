@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <cstdlib>
 #include <fcntl.h>
+#include <utility>
 
 namespace troupe::ctl {
 
@@ -72,6 +73,18 @@ void undo_plan::for_each(const std::function<void(const undo_step&)>& visit) {
     if (index >= finished_count_)
       visit(step);
   }
+}
+
+void undo_plan::for_each_batch(std::int64_t max_operations,
+                               const std::function<void(std::vector<undo_step>)>& visit) {
+  undo_batcher batcher{max_operations};
+  std::vector<undo_step> batch;
+  for_each([&](const undo_step& step) {
+    if (batcher.add(step) && !batch.empty())
+      visit(std::exchange(batch, {}));
+    batch.push_back(step);
+  });
+  visit(std::move(batch));
 }
 
 void undo_plan::save() {

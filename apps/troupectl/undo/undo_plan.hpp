@@ -30,6 +30,10 @@ public:
   /// Visits the steps that were not finished when the plan was opened.
   void for_each(const std::function<void(const undo_step&)>& visit);
 
+  /// Visits the same steps, one transaction at a time.
+  void for_each_batch(std::int64_t max_operations,
+                      const std::function<void(std::vector<undo_step>)>& visit);
+
   /// Makes `for_each` visit all steps.
   void rewind() {
     finished_count_ = 0;

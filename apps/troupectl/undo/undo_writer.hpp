@@ -14,6 +14,10 @@ public:
   undo_writer(client& cluster, skip_handler on_skip)
       : cluster_(cluster), on_skip_(std::move(on_skip)) {}
 
+  void skip(const undo_step& step, std::string_view reason) {
+    on_skip_(step, reason);
+  }
+
   /// Reports the step as skipped, and returns true, if it needs a lease that has ended.
   bool skip_if_lease_ended(const undo_step& step);
 
