@@ -36,11 +36,9 @@ void key_cover::add_range(std::string_view begin, range_end end) {
 }
 
 void key_cover::merge(key_cover&& other) {
-  if (keys_.size() < other.keys_.size())
-    keys_.swap(other.keys_);
+  if (size() < other.size())
+    std::swap(*this, other);
   keys_.merge(other.keys_);
-  if (ranges_.size() < other.ranges_.size())
-    ranges_.swap(other.ranges_);
   for (const auto& [begin, end] : other.ranges_)
     add_range(begin, end);
 }

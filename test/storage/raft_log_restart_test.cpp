@@ -134,6 +134,34 @@ TEST_F(raft_log_restart, a_read_error_is_tolerated_only_in_a_segment_that_the_st
   }
 }
 
+TEST_F(raft_log_restart, a_read_error_in_the_header_of_a_segment_that_the_state_holds_is_damage) {
+  append(4);
+  log.reset();
+  const auto first = disk.contents(path_of(1));
+  options.held = id(1, 3);
+  std::vector<std::string> damage;
+  for (std::uint64_t call = 0; call < 30; ++call) {
+    disk.set_contents(path_of(1), first);
+    disk.fail_after(call);
+    code_of([&] { damage.push_back(open().damage); });
+    disk.fail_after(std::nullopt);
+  }
+  EXPECT_THAT(damage, testing::Contains(testing::HasSubstr("the segment header is unreadable")));
+}
+
+TEST_F(raft_log_restart, removes_the_segments_up_to_a_damaged_one_that_the_state_holds) {
+  append(7);
+  log.reset();
+  auto bytes = disk.contents(path_of(2));
+  bytes[2 * block_bytes] ^= 1;
+  disk.set_contents(path_of(2), bytes);
+  options.held = id(1, 6);
+  auto found = open();
+  EXPECT_THAT(found.damage, testing::HasSubstr("invalid batch"));
+  EXPECT_THAT(files(), testing::ElementsAre(segment_file_name({3})));
+  EXPECT_EQ(reopen(found.log).damage, "");
+}
+
 TEST_F(raft_log_restart, refuses_a_truncation_to_an_entry_that_the_log_lacks) {
   append(1);
   for (const auto last : {id(1, 2), id(2, 1), id(1, 1)})

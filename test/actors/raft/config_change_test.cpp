@@ -125,6 +125,17 @@ TEST(config_change, a_member_may_be_added_while_one_of_three_is_down_checklist_3
   EXPECT_EQ(cluster.refusal({step_of(what::remove, second)}), errc::none);
 }
 
+TEST(config_change, without_an_active_quorum_only_the_removal_of_inactive_voters_is_allowed) {
+  judged cluster;
+  cluster.now = members_of({us, second, third, fourth, fifth});
+  for (const auto id : {third, fifth})
+    cluster.conditions.health[id].active = false;
+  EXPECT_EQ(cluster.refusal({step_of(what::remove, third)}), errc::none);
+  EXPECT_EQ(cluster.refusal({step_of(what::remove, fourth)}), errc::none) << "it was never seen";
+  EXPECT_EQ(cluster.refusal({step_of(what::remove, second)}), errc::unhealthy);
+  EXPECT_EQ(cluster.refusal({add(member_id{99})}), errc::unhealthy);
+}
+
 TEST(config_change, members_that_never_ran_do_not_count) {
   judged cluster;
   cluster.conditions.health[third] = {};

@@ -136,6 +136,17 @@ TEST(tail_guard, a_shorter_log_proves_nothing_once_its_member_has_caught_up_or_i
   }
 }
 
+TEST(tail_guard,
+     a_candidate_that_has_the_entry_but_does_not_win_does_not_prolong_the_grace_period) {
+  tail_guard guard{at(1, 3), false};
+  for (int ticks = 0; ticks < 50; ++ticks) {
+    EXPECT_EQ(guard.required(at(1, 2)), at(1, 3)) << ticks;
+    guard.on(vote_request(2, at(1, 3)));
+    guard.on_leaderless_tick(us, {.incoming = {us, second}}, /*holds_witness_lock=*/true, 10);
+  }
+  EXPECT_EQ(guard.required(at(1, 2)), at(1, 2));
+}
+
 TEST(tail_guard, an_intact_member_announces_no_torn_tail) {
   follower_core core{make_replica({.term = 1})};
   EXPECT_TRUE(core.on(store_sample{}).to_send_now.empty());

@@ -96,6 +96,20 @@ TEST(key_cover, a_merge_keeps_the_single_keys_of_both_and_joins_ranges_that_touc
   }
 }
 
+// If each merge moved the larger cover, these would move five billion keys and time out.
+TEST(key_cover, a_merge_moves_only_the_smaller_cover) {
+  std::vector<std::string> keys(100'000);
+  key_cover inner;
+  for (auto& key : keys) {
+    key = std::to_string(inner.size());
+    key_cover outer;
+    outer.add(key);
+    outer.merge(std::move(inner));
+    inner = std::move(outer);
+  }
+  EXPECT_EQ(inner.size(), keys.size());
+}
+
 TEST(key_cover, writes_in_both_branches_of_a_nested_transaction_conflict_with_the_outer_ones) {
   const std::string put = "{ request_put { key: 'k' } }";
   const std::string others =
