@@ -22,9 +22,8 @@ void context::read_settings() {
   if (connection_)
     return;
   bool ours = !how.as_etcdctl() && flags_.given("output");
-  if (ours && flags_.given("write-out"))
-    throw command_failed(exit_bad_arguments,
-                         "`--output` and `--write-out` cannot be set at the same time, choose one");
+  require_usage(!ours || !flags_.given("write-out"),
+                "`--output` and `--write-out` cannot be set at the same time, choose one");
   std::vector<std::string> environment;
   for (char** one = environ; *one != nullptr; ++one)
     environment.emplace_back(*one);
@@ -158,8 +157,7 @@ std::string context::for_err(std::string_view text) const {
 
 void context::refuse_surplus(std::size_t most, std::string_view hint) const {
   if (!how.as_etcdctl() && arguments.size() > most)
-    throw command_failed(exit_bad_arguments, "unexpected argument " + go::quote(arguments[most])
-                                               + "; " + std::string{hint});
+    refuse_usage("unexpected argument " + go::quote(arguments[most]) + "; " + std::string{hint});
 }
 
 void context::check_output() {

@@ -23,10 +23,9 @@ namespace troupe::ctl {
 const std::string& backup_location(const context& it, const std::string& flag_name) {
   // The error does not quote the argument, which may be a URL with a password.
   if (!it.arguments.empty() || it.flags().text(flag_name).empty())
-    throw command_failed(exit_bad_arguments,
-                         fmt::format("expected --{0}=DIRECTORY or --{0}=s3://BUCKET/PREFIX, and no "
-                                     "arguments; quote a value that contains spaces",
-                                     flag_name));
+    refuse_usage(fmt::format("expected --{0}=DIRECTORY or --{0}=s3://BUCKET/PREFIX, and no "
+                             "arguments; quote a value that contains spaces",
+                             flag_name));
   return it.flags().text(flag_name);
 }
 
@@ -34,10 +33,8 @@ std::chrono::milliseconds period_flag(const context& it, std::string_view name) 
   const auto& text = it.flags().text(name);
   const auto period = parse_period(text);
   if (!period || period->count() == 0)
-    throw command_failed(
-      exit_bad_arguments,
-      fmt::format("--{} must be a positive duration such as 30s, 6h or 7d, not {}", name,
-                  go::quote(text)));
+    refuse_usage(fmt::format("--{} must be a positive duration such as 30s, 6h or 7d, not {}", name,
+                             go::quote(text)));
   return *period;
 }
 
@@ -207,18 +204,13 @@ void verify_backup(context& it, backup_restorer& from, const restore_progress& s
   it.out << "The backup is intact\n";
 }
 
-void refuse_if(bool wrong, const std::string& text) {
-  if (wrong)
-    throw command_failed(exit_bad_arguments, text);
-}
-
 moment_query restore_query_of(const flag_values& flags) {
-  refuse_if(flags.given("revision") && flags.given("time"),
-            "set only one of --revision and --time");
-  refuse_if(flags.given("segment") && (flags.given("revision") || flags.given("time")),
-            "--segment cannot be used with --revision or --time");
-  refuse_if(flags.boolean("accept-nearby") && !flags.given("time"),
-            "--accept-nearby requires --time");
+  require_usage(!flags.given("revision") || !flags.given("time"),
+                "set only one of --revision and --time");
+  require_usage(!flags.given("segment") || (!flags.given("revision") && !flags.given("time")),
+                "--segment cannot be used with --revision or --time");
+  require_usage(!flags.boolean("accept-nearby") || flags.given("time"),
+                "--accept-nearby requires --time");
   moment_query query{.timeline = flags.count("timeline"),
                      .accept_nearby = flags.boolean("accept-nearby")};
   if (flags.given("segment"))
@@ -318,8 +310,8 @@ int backup_export(context& it) {
   const auto& path = it.flags().text("to");
   const auto query = restore_query_of(it.flags());
   auto& notes = it.json_lines() ? it.err : it.out;
-  refuse_if(path.empty() || is_s3_location(path),
-            "expected --to=FILE, the path to the new snapshot");
+  require_usage(!path.empty() && !is_s3_location(path),
+                "expected --to=FILE, the path to the new snapshot");
   refuse_member_files(path);
   return with_backup(it, [&](backup_restorer& from, restore_progress& shown) {
     // Reports an unusable path before the long replay.

@@ -68,8 +68,7 @@ recorder_settings recorder_settings_of(const context& it) {
                              period_flag(it, "base-interval"), keyring_of(it.flags())};
   if (it.flags().given("keep"))
     settings.keep = period_flag(it, "keep");
-  if (settings.interval > std::chrono::hours{1})
-    throw command_failed(exit_bad_arguments, "--interval must be at most 1h");
+  require_usage(settings.interval <= std::chrono::hours{1}, "--interval must be at most 1h");
   if (it.flags().given("accept-cluster"))
     settings.accepted = parse_accepted_cluster(it.flags().text("accept-cluster"));
   return settings;
@@ -78,7 +77,7 @@ recorder_settings recorder_settings_of(const context& it) {
 std::jthread export_metrics(const std::string& text, const recorder_metrics& exported) {
   const auto address = parse_host_port(text.starts_with(':') ? "0.0.0.0" + text : text);
   if (!address)
-    throw command_failed(exit_bad_arguments, "--listen-metrics must be HOST:PORT or :PORT");
+    refuse_usage("--listen-metrics must be HOST:PORT or :PORT");
   try {
     return listen_for_scrapes(*address, [&exported] { return exported.page(); });
   } catch (const std::runtime_error&) {

@@ -13,9 +13,8 @@ accepted_cluster parse_accepted_cluster(const std::string& text) {
   const auto id = go::parse_uint(text.substr(0, colon), 16);
   const auto timeline =
     go::parse_uint(colon == std::string::npos ? "0" : text.substr(colon + 1), 10);
-  if (!id.problem.empty() || !timeline.problem.empty())
-    throw command_failed(exit_bad_arguments,
-                         "--accept-cluster must be a hexadecimal cluster ID, or ID:TIMELINE");
+  require_usage(id.problem.empty() && timeline.problem.empty(),
+                "--accept-cluster must be a hexadecimal cluster ID, or ID:TIMELINE");
   return {id.value, timeline.value};
 }
 

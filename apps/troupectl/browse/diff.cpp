@@ -24,8 +24,8 @@ std::int64_t revision_of(context& it, const std::string& text) {
     return revision_at(it, text);
   auto parsed = go::parse_int(text, 10);
   if (!parsed.problem.empty() || parsed.value < 1)
-    throw command_failed(exit_bad_arguments, "bad revision " + go::quote(text)
-                                               + ", expecting a positive integer or " + time_hint);
+    refuse_usage("bad revision " + go::quote(text) + ", expecting a positive integer or "
+                 + time_hint);
   return parsed.value;
 }
 
@@ -121,10 +121,9 @@ std::int64_t print_differences(context& it, std::int64_t first, std::int64_t sec
 }
 
 int diff(context& it) {
-  if (it.arguments.empty() || it.arguments.size() > 2)
-    throw command_failed(
-      exit_bad_arguments,
-      "diff needs one or two arguments: REV1 [REV2]; REV2 defaults to the latest revision");
+  require_usage(
+    !it.arguments.empty() && it.arguments.size() <= 2,
+    "diff needs one or two arguments: REV1 [REV2]; REV2 defaults to the latest revision");
   auto first = revision_of(it, it.arguments[0]);
   auto second = it.arguments.size() > 1 ? revision_of(it, it.arguments[1]) : 0;
   return print_differences(it, first, second) == 0 ? exit_success : exit_different;

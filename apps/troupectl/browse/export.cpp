@@ -40,8 +40,7 @@ private:
 };
 
 int export_keys(context& it) {
-  if (it.arguments.size() > 1)
-    throw command_failed(exit_bad_arguments, "export takes one prefix at most: export [PREFIX]");
+  require_usage(it.arguments.size() <= 1, "export takes one prefix at most: export [PREFIX]");
   it.json_lines(); // either way it is JSON; other formats are refused
   auto wanted = range_of_prefix(it.arguments.empty() ? "" : it.arguments[0]);
   wanted.revision = it.flags().integer("rev");

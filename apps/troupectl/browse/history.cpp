@@ -200,8 +200,7 @@ private:
 };
 
 int history(context& it) {
-  if (it.arguments.size() != 1)
-    throw command_failed(exit_bad_arguments, "history needs one argument: the key");
+  require_usage(it.arguments.size() == 1, "history needs one argument: the key");
   key_history(it, it.arguments[0]).print();
   return exit_success;
 }

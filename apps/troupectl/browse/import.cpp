@@ -214,10 +214,8 @@ std::string importer::report() const {
 }
 
 int import_keys(context& it) {
-  if (it.arguments.size() > 1)
-    throw command_failed(exit_bad_arguments, "import takes one file at most: import [FILE]");
-  if (it.flags().integer("from-line") < 1)
-    throw command_failed(exit_bad_arguments, "--from-line must be at least 1");
+  require_usage(it.arguments.size() <= 1, "import takes one file at most: import [FILE]");
+  require_usage(it.flags().integer("from-line") >= 1, "--from-line must be at least 1");
   it.allow_large_requests();
   std::ifstream file;
   std::int64_t bytes = 0;
@@ -227,15 +225,15 @@ int import_keys(context& it) {
     file.open(name, std::ios::binary);
     std::error_code problem;
     if (!file || std::filesystem::is_directory(name, problem))
-      throw command_failed(exit_bad_arguments, "cannot read " + name);
+      refuse_usage("cannot read " + name);
     auto size = std::filesystem::file_size(name, problem);
     bytes = problem ? 0 : static_cast<std::int64_t>(size);
   }
   it.display(); // applies the environment
-  if (!from_file && !it.in_is_terminal && it.flags().text("auth-jwt-token").empty()
-      && needs_prompt(it.flags().text("user"), it.flags().text("password")))
-    throw command_failed(exit_bad_arguments, "cannot read both the keys and the password from "
-                                             "standard input; name a file or set ETCDCTL_PASSWORD");
+  require_usage(from_file || it.in_is_terminal || !it.flags().text("auth-jwt-token").empty()
+                  || !needs_prompt(it.flags().text("user"), it.flags().text("password")),
+                "cannot read both the keys and the password from "
+                "standard input; name a file or set ETCDCTL_PASSWORD");
   it.connection(); // prompts before the first key is read
   importer importing(it, from_file ? file : it.in, bytes);
   interrupt stopping([&] {

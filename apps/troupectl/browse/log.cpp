@@ -34,7 +34,7 @@ std::int64_t time_flag(context& it, std::string_view name, std::int64_t otherwis
   const bool is_start = name == "since";
   const auto time_ms = parse_time(typed, now_ms, is_start);
   if (is_start && time_ms > now_ms)
-    throw command_failed(exit_bad_arguments, "--since " + time_text(time_ms) + " is in the future");
+    refuse_usage("--since " + time_text(time_ms) + " is in the future");
   return time_ms;
 }
 
@@ -179,10 +179,10 @@ private:
 
 int show_log(context& it) {
   it.refuse_surplus(1, "log takes one prefix at most");
-  if (it.flags().given("by") && it.flags().text("by").empty())
-    throw command_failed(exit_bad_arguments, "--by needs a name or an address");
-  if (it.flags().given("until") && it.flags().boolean("follow"))
-    throw command_failed(exit_bad_arguments, "--until cannot be used with --follow");
+  require_usage(!it.flags().given("by") || !it.flags().text("by").empty(),
+                "--by needs a name or an address");
+  require_usage(!it.flags().given("until") || !it.flags().boolean("follow"),
+                "--until cannot be used with --follow");
   change_log{it}.print_all();
   return exit_success;
 }

@@ -28,4 +28,14 @@ public:
   std::string detail; // why there is no connection, if that is what failed
 };
 
+/// Ends the command because its arguments or flags are wrong.
+[[noreturn]] inline void refuse_usage(const std::string& problem) {
+  throw command_failed(exit_bad_arguments, problem);
+}
+
+inline void require_usage(bool is_valid, const std::string& problem) {
+  if (!is_valid)
+    refuse_usage(problem);
+}
+
 } // namespace troupe::ctl

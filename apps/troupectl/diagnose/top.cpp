@@ -136,10 +136,8 @@ int show_top(context& it) {
   it.refuse_surplus(0, "top takes no arguments");
   const auto measure = top_sort_measure(it.flags().text("sort"));
   const auto interval = it.flags().duration("interval");
-  if (it.flags().integer("limit") < 1)
-    throw command_failed(exit_bad_arguments, "--limit must be at least 1");
-  if (interval < std::chrono::milliseconds{100})
-    throw command_failed(exit_bad_arguments, "--interval must be at least 100ms");
+  require_usage(it.flags().integer("limit") >= 1, "--limit must be at least 1");
+  require_usage(interval >= std::chrono::milliseconds{100}, "--interval must be at least 100ms");
   const bool json = it.json_lines();
   const bool once = it.flags().boolean("once");
   const auto update = [&] {

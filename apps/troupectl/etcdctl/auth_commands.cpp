@@ -36,15 +36,10 @@ const std::vector<flag> permission_flags{
   {"from-key", flag_kind::boolean, "false", "Cover all keys from <key> on, in byte order"},
 };
 
-void require(bool condition, const std::string& complaint) {
-  if (!condition)
-    throw command_failed(exit_bad_arguments, complaint);
-}
-
 /// Returns the only argument of a command such as `user delete`.
 std::string name_argument(const context& it, const std::string& group, const std::string& verb) {
-  require(it.arguments.size() == 1,
-          group + " " + verb + " command requires " + group + " name as its argument");
+  require_usage(it.arguments.size() == 1,
+                group + " " + verb + " command requires " + group + " name as its argument");
   return it.arguments[0];
 }
 
@@ -66,7 +61,7 @@ int change(context& it, const Request& request, const std::string& summary) {
 }
 
 int auth_enable(context& it) {
-  require(it.arguments.empty(), "auth enable command does not accept any arguments");
+  require_usage(it.arguments.empty(), "auth enable command does not accept any arguments");
   auto& cluster = it.client();
   try {
     cluster.call(pb::AuthEnableRequest{});
@@ -87,14 +82,14 @@ int auth_enable(context& it) {
 }
 
 int auth_disable(context& it) {
-  require(it.arguments.empty(), "auth disable command does not accept any arguments");
+  require_usage(it.arguments.empty(), "auth disable command does not accept any arguments");
   it.client().call(pb::AuthDisableRequest{});
   it.out << "Authentication Disabled\n";
   return exit_success;
 }
 
 int auth_status(context& it) {
-  require(it.arguments.empty(), "auth status command does not accept any arguments");
+  require_usage(it.arguments.empty(), "auth status command does not accept any arguments");
   it.display().auth_status(it.client().call(pb::AuthStatusRequest{}));
   return exit_success;
 }
@@ -111,9 +106,10 @@ std::string read_new_password(context& it, const std::string& user) {
   }
   const auto name = printable_name(it, it.err_is_terminal, user);
   password = ask_password(it, "Password of " + name + ": ");
-  require(!password.empty(), "empty password");
-  require(password == ask_password(it, "Type password of " + name + " again for confirmation: "),
-          "given passwords are different");
+  require_usage(!password.empty(), "empty password");
+  require_usage(password
+                  == ask_password(it, "Type password of " + name + " again for confirmation: "),
+                "given passwords are different");
   return password;
 }
 
@@ -124,9 +120,9 @@ int user_add(context& it) {
   if (!request.options().no_password()) {
     auto password = it.flags().text("new-user-password");
     if (const auto colon = name.find(':'); password.empty() && colon != name.npos) {
-      require(colon > 0, "empty user name is not allowed");
+      require_usage(colon > 0, "empty user name is not allowed");
       password = name.substr(colon + 1);
-      require(!password.empty() || it.how.as_etcdctl(), "empty password; see --no-password");
+      require_usage(!password.empty() || it.how.as_etcdctl(), "empty password; see --no-password");
       name.resize(colon);
     } else if (password.empty()) {
       password = read_new_password(it, name);
@@ -167,7 +163,7 @@ int user_get(context& it) {
 }
 
 int user_list(context& it) {
-  require(it.arguments.empty(), "user list command requires no arguments");
+  require_usage(it.arguments.empty(), "user list command requires no arguments");
   it.display().users(it.client().call(pb::AuthUserListRequest{}));
   return exit_success;
 }
@@ -180,8 +176,8 @@ int user_passwd(context& it) {
 }
 
 int user_grant_role(context& it) {
-  require(it.arguments.size() == 2,
-          "user grant command requires user name and role name as its argument");
+  require_usage(it.arguments.size() == 2,
+                "user grant command requires user name and role name as its argument");
   pb::AuthUserGrantRoleRequest request;
   request.set_user(it.arguments[0]);
   request.set_role(it.arguments[1]);
@@ -189,8 +185,8 @@ int user_grant_role(context& it) {
 }
 
 int user_revoke_role(context& it) {
-  require(it.arguments.size() == 2,
-          "user revoke-role requires user name and role name as its argument");
+  require_usage(it.arguments.size() == 2,
+                "user revoke-role requires user name and role name as its argument");
   pb::AuthUserRevokeRoleRequest request;
   request.set_name(it.arguments[0]);
   request.set_role(it.arguments[1]);
@@ -215,7 +211,7 @@ int role_get(context& it) {
 }
 
 int role_list(context& it) {
-  require(it.arguments.empty(), "role list command requires no arguments");
+  require_usage(it.arguments.empty(), "role list command requires no arguments");
   it.display().roles(it.client().call(pb::AuthRoleListRequest{}));
   return exit_success;
 }
@@ -231,25 +227,26 @@ void set_permission_range(const context& it, std::size_t first, Message& to) {
   const std::string zero(1, '\0');
   to.set_key(key.empty() ? zero : key);
   if (it.arguments.size() > first + 1 && !key.empty()) {
-    require(!prefix, "unexpected endkey argument with --prefix flag");
-    require(!from_key, "unexpected endkey argument with --from-key flag");
+    require_usage(!prefix, "unexpected endkey argument with --prefix flag");
+    require_usage(!from_key, "unexpected endkey argument with --from-key flag");
     to.set_range_end(it.arguments[first + 1]);
     return;
   }
-  require(!prefix || !from_key, "--from-key and --prefix flags are mutually exclusive");
+  require_usage(!prefix || !from_key, "--from-key and --prefix flags are mutually exclusive");
   if (prefix || from_key)
     to.set_range_end(prefix ? prefix_end(key) : zero);
 }
 
 int role_grant_permission(context& it) {
-  require(it.arguments.size() >= 3, "role grant command requires role name, permission type, and "
-                                    "key [endkey] as its argument");
+  require_usage(it.arguments.size() >= 3,
+                "role grant command requires role name, permission type, and "
+                "key [endkey] as its argument");
   auto type_name = it.arguments[1];
   std::ranges::transform(type_name, type_name.begin(),
                          [](unsigned char c) { return static_cast<char>(std::toupper(c)); });
   auto type = authpb::Permission::READ;
-  require(authpb::Permission::Type_Parse(type_name, &type),
-          "invalid permission type: " + it.arguments[1]);
+  require_usage(authpb::Permission::Type_Parse(type_name, &type),
+                "invalid permission type: " + it.arguments[1]);
   pb::AuthRoleGrantPermissionRequest request;
   request.set_name(it.arguments[0]);
   request.mutable_perm()->set_permtype(type);
@@ -258,8 +255,9 @@ int role_grant_permission(context& it) {
 }
 
 int role_revoke_permission(context& it) {
-  require(it.arguments.size() >= 2,
-          "role revoke-permission command requires role name and key [endkey] as its argument");
+  require_usage(
+    it.arguments.size() >= 2,
+    "role revoke-permission command requires role name and key [endkey] as its argument");
   pb::AuthRoleRevokePermissionRequest request;
   request.set_role(it.arguments[0]);
   set_permission_range(it, 1, request);

@@ -23,12 +23,9 @@ bool is_troupe_cluster(const client_options& options) {
 }
 
 std::string downgrade_target(const context& it) {
-  if (it.arguments.empty())
-    throw command_failed(exit_bad_arguments, "TARGET_VERSION not provided");
-  if (it.arguments.size() > 1)
-    throw command_failed(exit_bad_arguments, "too many arguments");
-  if (it.arguments[0].empty())
-    throw command_failed(exit_bad_arguments, "target version not provided");
+  require_usage(!it.arguments.empty(), "TARGET_VERSION not provided");
+  require_usage(it.arguments.size() <= 1, "too many arguments");
+  require_usage(!it.arguments[0].empty(), "target version not provided");
   return it.arguments[0];
 }
 

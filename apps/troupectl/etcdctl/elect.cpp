@@ -71,14 +71,10 @@ int campaign(context& it) {
 int elect(context& it) {
   auto count = it.arguments.size();
   bool listen = it.flags().boolean("listen");
-  if (count != 1 && count != 2)
-    throw command_failed(
-      exit_bad_arguments,
-      "elect takes one election name argument and an optional proposal argument");
-  if (count == 1 && !listen)
-    throw command_failed(exit_bad_arguments, "no proposal argument but -l not set");
-  if (count == 2 && listen)
-    throw command_failed(exit_bad_arguments, "proposal given but -l is set");
+  require_usage(count == 1 || count == 2,
+                "elect takes one election name argument and an optional proposal argument");
+  require_usage(count != 1 || listen, "no proposal argument but -l not set");
+  require_usage(count != 2 || !listen, "proposal given but -l is set");
   return listen ? observe(it) : campaign(it);
 }
 

@@ -64,15 +64,13 @@ int get(context& it) {
   auto request = get_request(it.flags(), it.arguments);
   const bool decode = !it.how.as_etcdctl() && it.flags().boolean("decode");
   const bool show_secrets = !it.how.as_etcdctl() && it.flags().boolean("show-secrets");
-  if (show_secrets && !decode)
-    throw command_failed(exit_bad_arguments, "--show-secrets requires --decode");
+  require_usage(!show_secrets || decode, "--show-secrets requires --decode");
   auto response =
     it.flags().boolean("stream") ? get_in_chunks(it.client(), request) : it.client().call(request);
-  if (it.flags().boolean("count-only") && it.flags().text("write-out") != "fields")
-    throw command_failed(exit_bad_arguments, "--count-only is only for `--write-out=fields`");
+  require_usage(!it.flags().boolean("count-only") || it.flags().text("write-out") == "fields",
+                "--count-only is only for `--write-out=fields`");
   bool values_only = it.flags().boolean("print-value-only");
-  if (values_only && !it.simple())
-    throw command_failed(exit_bad_arguments, "print-value-only is only for `--write-out=simple`");
+  require_usage(!values_only || it.simple(), "print-value-only is only for `--write-out=simple`");
   if (decode)
     decode_values(it, response, show_secrets);
   (values_only ? it.display_values_only() : it.display()).get(response);
@@ -100,8 +98,7 @@ int del(context& it) {
 }
 
 int compaction(context& it) {
-  if (it.arguments.size() != 1)
-    throw command_failed(exit_bad_arguments, "compaction command needs 1 argument");
+  require_usage(it.arguments.size() == 1, "compaction command needs 1 argument");
   auto revision = go::parse_int(it.arguments[0], 10);
   if (!it.how.as_etcdctl() && looks_like_time(it.arguments[0]))
     revision = {.value = revision_at(it, it.arguments[0])};

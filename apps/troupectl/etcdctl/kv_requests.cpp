@@ -72,13 +72,10 @@ const std::vector<flag> del_command_flags = [] {
 
 namespace {
 
-[[noreturn]] void refuse(const std::string& text) {
-  throw command_failed(exit_bad_arguments, text);
-}
-
 void refuse_both(const flag_values& flags, const std::string& one, const std::string& other) {
   if (flags.boolean(one) && flags.boolean(other))
-    refuse("`--" + one + "` and `--" + other + "` cannot be set at the same time, choose one");
+    refuse_usage("`--" + one + "` and `--" + other
+                 + "` cannot be set at the same time, choose one");
 }
 
 struct key_range {
@@ -92,8 +89,9 @@ key_range range_of(const flag_values& flags, const std::vector<std::string>& arg
   key_range result{arguments[0], {}};
   bool prefix = flags.boolean("prefix"), from_key = flags.boolean("from-key");
   if (arguments.size() > 1) {
-    if (prefix || from_key)
-      refuse("too many arguments, only accept one argument when `--prefix` or `--from-key` is set");
+    require_usage(
+      !prefix && !from_key,
+      "too many arguments, only accept one argument when `--prefix` or `--from-key` is set");
     result.end = arguments[1];
   }
   if ((prefix || from_key) && result.key.empty())
@@ -170,20 +168,20 @@ pb::PutRequest put_request(const flag_values& flags, const std::vector<std::stri
   const std::string usage = "put command needs 1 argument and input from stdin or 2 arguments";
   bool ignore_value = flags.boolean("ignore-value");
   if (arguments.empty())
-    refuse(usage);
-  if (ignore_value && arguments.size() > 1)
-    refuse("put command needs only 1 argument when 'ignore-value' is set");
+    refuse_usage(usage);
+  require_usage(!ignore_value || arguments.size() <= 1,
+                "put command needs only 1 argument when 'ignore-value' is set");
   pb::PutRequest request;
   request.set_key(arguments[0]);
   if (!ignore_value) {
     auto value = arguments.size() > 1 ? arguments[1] : read_value();
     if (arguments.size() < 2 && value.empty())
-      refuse(usage);
+      refuse_usage(usage);
     request.set_value(value);
   }
   auto lease = go::parse_int(flags.text("lease"), 16);
   if (!lease.problem.empty())
-    refuse("bad lease ID (" + lease.problem + "), expecting ID in Hex");
+    refuse_usage("bad lease ID (" + lease.problem + "), expecting ID in Hex");
   request.set_lease(lease.value);
   request.set_prev_kv(flags.boolean("prev-kv"));
   request.set_ignore_value(ignore_value);
@@ -192,8 +190,8 @@ pb::PutRequest put_request(const flag_values& flags, const std::vector<std::stri
 }
 
 pb::RangeRequest get_request(const flag_values& flags, const std::vector<std::string>& arguments) {
-  if (arguments.empty())
-    refuse("get command needs one argument as key and an optional argument as range_end");
+  require_usage(!arguments.empty(),
+                "get command needs one argument as key and an optional argument as range_end");
   refuse_both(flags, "prefix", "from-key");
   refuse_both(flags, "keys-only", "count-only");
   pb::RangeRequest request;
@@ -217,8 +215,8 @@ pb::RangeRequest get_request(const flag_values& flags, const std::vector<std::st
 
 pb::DeleteRangeRequest del_request(const flag_values& flags,
                                    const std::vector<std::string>& arguments) {
-  if (arguments.empty() || arguments.size() > 2)
-    refuse("del command needs one argument as key and an optional argument as range_end");
+  require_usage(!arguments.empty() && arguments.size() <= 2,
+                "del command needs one argument as key and an optional argument as range_end");
   refuse_both(flags, "prefix", "from-key");
   pb::DeleteRangeRequest request;
   auto [key, end] = range_of(flags, arguments);

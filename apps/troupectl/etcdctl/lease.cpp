@@ -20,8 +20,7 @@ const std::vector<flag> lease_keep_alive_flags{
 namespace {
 
 const std::string& only_argument(const context& it, const char* complaint) {
-  if (it.arguments.size() != 1)
-    throw command_failed(exit_bad_arguments, complaint);
+  require_usage(it.arguments.size() == 1, complaint);
   return it.arguments[0];
 }
 
@@ -31,10 +30,9 @@ int lease_grant(context& it) {
   const auto& text = only_argument(it, "lease grant command needs TTL argument");
   auto ttl = go::parse_int(text, 10);
   if (!ttl.problem.empty())
-    throw command_failed(exit_bad_arguments, it.how.as_etcdctl()
-                                               ? "bad TTL (" + ttl.problem + ")"
-                                               : "bad TTL " + go::quote(text)
-                                                   + ", expecting whole seconds: lease grant 60");
+    refuse_usage(it.how.as_etcdctl()
+                   ? "bad TTL (" + ttl.problem + ")"
+                   : "bad TTL " + go::quote(text) + ", expecting whole seconds: lease grant 60");
   it.try_display([](printer& to) { to.grant({}); });
   pb::LeaseGrantRequest request;
   request.set_ttl(ttl.value);

@@ -28,12 +28,10 @@ clients::lock_mode lock_mode_of(const flag_values& flags) {
   using clients::lock_mode;
   if (!flags.given("permits"))
     return flags.given("shared") && flags.boolean("shared") ? lock_mode::reader() : lock_mode{};
-  if (flags.boolean("shared"))
-    throw command_failed(exit_bad_arguments, "--shared and --permits cannot be combined");
+  require_usage(!flags.boolean("shared"), "--shared and --permits cannot be combined");
   const auto permits = flags.integer("permits");
   if (permits < 1 || permits > lock_mode::unlimited)
-    throw command_failed(exit_bad_arguments,
-                         "--permits must be between 1 and " + std::to_string(lock_mode::unlimited));
+    refuse_usage("--permits must be between 1 and " + std::to_string(lock_mode::unlimited));
   return lock_mode::semaphore(static_cast<int>(permits));
 }
 
@@ -65,9 +63,8 @@ void run_holding(context& it, holding& hold) {
 } // namespace
 
 int lock(context& it) {
-  if (it.arguments.empty())
-    throw command_failed(exit_bad_arguments,
-                         "lock takes a lock name argument and an optional command to execute");
+  require_usage(!it.arguments.empty(),
+                "lock takes a lock name argument and an optional command to execute");
   const auto mode = lock_mode_of(it.flags());
   auto& display = it.display();
   if (it.arguments.size() == 1)

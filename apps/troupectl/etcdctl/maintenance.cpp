@@ -11,16 +11,14 @@
 namespace troupe::ctl {
 
 int alarm_list(context& it) {
-  if (!it.arguments.empty())
-    throw command_failed(exit_bad_arguments, "alarm list command accepts no arguments");
+  require_usage(it.arguments.empty(), "alarm list command accepts no arguments");
   it.display().alarms(it.client().call(pb::AlarmRequest{}));
   return exit_success;
 }
 
 // Go's client lists the alarms and takes back each; the answer shows those.
 int alarm_disarm(context& it) {
-  if (!it.arguments.empty())
-    throw command_failed(exit_bad_arguments, "alarm disarm command accepts no arguments");
+  require_usage(it.arguments.empty(), "alarm disarm command accepts no arguments");
   it.try_display([](printer& to) { to.alarms({}); });
   pb::AlarmResponse all;
   auto raised = it.client().call(pb::AlarmRequest{});
@@ -65,11 +63,10 @@ int defrag(context& it) {
 }
 
 int move_leader(context& it) {
-  if (it.arguments.size() != 1)
-    throw command_failed(exit_bad_arguments, "move-leader command needs 1 argument");
+  require_usage(it.arguments.size() == 1, "move-leader command needs 1 argument");
   if (const auto id = go::parse_uint(it.arguments[0], 16);
       it.how.as_etcdctl() && !id.problem.empty())
-    throw command_failed(exit_bad_arguments, id.problem);
+    refuse_usage(id.problem);
   it.try_display([](printer& to) { to.move_leader(0, 0, {}); });
   pb::MoveLeaderRequest request;
   request.set_targetid(member_id(it, it.arguments[0]));
@@ -89,8 +86,7 @@ int move_leader(context& it) {
   if (!it.how.as_etcdctl() && it.flags().boolean("find-leader") && leader != 0
       && std::ranges::any_of(find_member(it, go::hex(leader)).clienturls(), move_if_leader))
     return exit_success;
-  throw command_failed(exit_bad_arguments,
-                       fmt::format("no leader endpoint given at [{}]", fmt::join(endpoints, " ")));
+  refuse_usage(fmt::format("no leader endpoint given at [{}]", fmt::join(endpoints, " ")));
 }
 
 } // namespace troupe::ctl

@@ -38,13 +38,8 @@ const std::vector<flag> member_list_flags{
 
 namespace {
 
-[[noreturn]] void refuse(const std::string& text) {
-  throw command_failed(exit_bad_arguments, text);
-}
-
 std::uint64_t only_member(context& it) {
-  if (it.arguments.size() != 1)
-    refuse("member ID is not provided");
+  require_usage(it.arguments.size() == 1, "member ID is not provided");
   return member_id(it, it.arguments[0]);
 }
 
@@ -59,21 +54,19 @@ void add_urls(const std::string& text, Request& request) {
 
 const std::string& peer_urls(const context& it) {
   const auto& urls = it.flags().text("peer-urls");
-  if (urls.empty())
-    refuse("member peer urls not provided");
+  require_usage(!urls.empty(), "member peer urls not provided");
   return urls;
 }
 
 const std::string& name_of_new(const context& it) {
-  if (it.arguments.empty())
-    refuse("member name not provided");
+  require_usage(!it.arguments.empty(), "member name not provided");
   if (it.arguments.size() == 1)
     return it.arguments[0];
   std::string text = "too many arguments";
   for (const auto& one : it.arguments)
     if (one.size() >= 4 && (one.starts_with("http") || one.starts_with("HTTP")))
       text += ", did you mean --peer-urls=" + one;
-  refuse(text);
+  refuse_usage(text);
 }
 
 /// What the new member is to be started with.
@@ -127,7 +120,8 @@ pb::MemberUpdateResponse set_leader_priority(context& it, std::uint64_t id) try 
   const auto& text = it.flags().text("leader-priority");
   const auto priority = go::parse_uint(text, 10);
   if (!priority.problem.empty() || !std::in_range<std::uint32_t>(priority.value))
-    refuse("--leader-priority must be a whole number from 0 to 4294967295, not " + go::quote(text));
+    refuse_usage("--leader-priority must be a whole number from 0 to 4294967295, not "
+                 + go::quote(text));
   troupepb::SetLeaderPriorityRequest request;
   request.set_id(id);
   request.set_priority(static_cast<std::uint32_t>(priority.value));
@@ -169,16 +163,15 @@ int member_remove(context& it) {
 }
 
 int member_replace(context& it) {
-  if (it.arguments.size() != 1 || it.arguments[0].empty())
-    refuse("member replace needs the name or ID of one member");
+  require_usage(it.arguments.size() == 1 && !it.arguments[0].empty(),
+                "member replace needs the name or ID of one member");
   it.try_display([](printer& to) {
     to.member_remove(0, {});
     to.member_add({});
   });
   const auto old = find_member(it, it.arguments[0]);
   const auto& name = old.name();
-  if (name.empty())
-    refuse("the member has never started; start it, or use 'member remove'");
+  require_usage(!name.empty(), "the member has never started; start it, or use 'member remove'");
   refuse_if_running(it, old);
   const auto urls = fmt::format("{}", fmt::join(old.peerurls(), ","));
   pb::MemberRemoveRequest removal;

@@ -240,12 +240,10 @@ client_options destination_of(context& it) {
 } // namespace
 
 int make_mirror(context& it) {
-  if (it.arguments.size() != 1)
-    throw command_failed(exit_bad_arguments, "make-mirror takes one destination argument");
-  if (it.flags().boolean("no-dest-prefix") && !it.flags().text("dest-prefix").empty())
-    throw command_failed(
-      exit_bad_arguments,
-      "`--dest-prefix` and `--no-dest-prefix` cannot be set at the same time, choose one");
+  require_usage(it.arguments.size() == 1, "make-mirror takes one destination argument");
+  require_usage(
+    !it.flags().boolean("no-dest-prefix") || it.flags().text("dest-prefix").empty(),
+    "`--dest-prefix` and `--no-dest-prefix` cannot be set at the same time, choose one");
   it.allow_large_requests();
   client destination(destination_of(it));
   mirror mirroring(it, destination);

@@ -179,8 +179,7 @@ snapshot_status status_of_etcd_file(const std::string& path, restore_progress& s
 } // namespace
 
 int snapshot_save(context& it) try {
-  if (it.arguments.size() != 1)
-    throw command_failed(exit_bad_arguments, "snapshot save expects one argument");
+  require_usage(it.arguments.size() == 1, "snapshot save expects one argument");
   const auto& path = it.arguments[0];
   refuse_member_files(path);
   if (!it.how.as_etcdctl())
@@ -202,8 +201,7 @@ int snapshot_save(context& it) try {
 }
 
 int snapshot_status_command(context& it) try {
-  if (it.arguments.size() != 1)
-    throw command_failed(exit_bad_arguments, "snapshot status requires exactly one argument");
+  require_usage(it.arguments.size() == 1, "snapshot status requires exactly one argument");
   const auto& path = it.arguments[0];
   if (std::error_code error; !std::filesystem::exists(path, error))
     throw command_failed(exit_error, "stat " + path + ": no such file or directory");
@@ -221,8 +219,7 @@ int snapshot_status_command(context& it) try {
 }
 
 int snapshot_restore(context& it) try {
-  if (it.arguments.size() != 1)
-    throw command_failed(exit_bad_arguments, "snapshot restore requires exactly one argument");
+  require_usage(it.arguments.size() == 1, "snapshot restore requires exactly one argument");
   auto order = restore_order_of(it);
   order.recovery = recovery_of(it);
   order.backup = it.arguments[0];

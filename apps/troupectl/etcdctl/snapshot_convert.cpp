@@ -100,9 +100,9 @@ void print_conversion(context& it, const etcd::export_report& report, const std:
 }
 
 int snapshot_convert(context& it) {
-  if (it.arguments.size() != 2 || it.flags().text("to").empty())
-    throw command_failed(exit_bad_arguments, "snapshot convert needs a format and two files: "
-                                             "snapshot convert --to etcd BACKUP SNAPSHOT");
+  require_usage(it.arguments.size() == 2 && !it.flags().text("to").empty(),
+                "snapshot convert needs a format and two files: "
+                "snapshot convert --to etcd BACKUP SNAPSHOT");
   it.json_lines(); // refuses other formats before the work
   refuse_member_files(it.arguments[1]);
   restore_progress shown{it};

@@ -47,8 +47,7 @@ void read_part(context& it, std::string_view prompt, const std::string& expected
 } // namespace
 
 int txn(context& it) {
-  if (!it.arguments.empty())
-    throw command_failed(exit_bad_arguments, "txn command does not accept argument");
+  require_usage(it.arguments.empty(), "txn command does not accept argument");
   it.try_display([](printer& to) { to.txn({}); });
   auto& client = it.client();
   pb::TxnRequest request;

@@ -156,8 +156,7 @@ running_source::running_source(context& it, restore_progress& shown,
     if (!it.flags().boolean("drop-v2") && serves_v2_keys(members_.back()->options()))
       refuse_v2_keys(endpoint);
   }
-  if (members_.empty())
-    throw command_failed(exit_bad_arguments, "--endpoints is empty");
+  require_usage(!members_.empty(), "--endpoints is empty");
 }
 
 const std::string& running_source::first_endpoint() const {

@@ -26,9 +26,8 @@ const std::vector<flag> quota_set_flags{
 };
 
 troupepb::Quota quota_of_argument(const context& it) {
-  if (it.arguments.size() != 1)
-    throw command_failed(exit_bad_arguments,
-                         "expected one prefix; put it in quotes if it has a *: '/registry/*/'");
+  require_usage(it.arguments.size() == 1,
+                "expected one prefix; put it in quotes if it has a *: '/registry/*/'");
   troupepb::Quota quota;
   quota.set_prefix(it.arguments[0]);
   return quota;
@@ -55,7 +54,7 @@ std::string limits_text(const troupepb::Quota& limits) {
 /// Returns whether a limit is left.
 bool send_quota(context& it, troupepb::Quota wanted, bool merges) {
   if (const auto problem = quota::problem_of(wanted); !problem.empty())
-    throw command_failed(exit_bad_arguments, problem);
+    refuse_usage(problem);
   const bool json = it.json_lines();
   const auto all = fetch_quotas(it.client(), {});
   // This also finds a * whose place the quota takes.
@@ -106,20 +105,18 @@ void print_effect(context& it, const troupepb::Quota& limits) try {
 int quota_set(context& it) {
   auto wanted = quota_of_argument(it);
   const auto& flags = it.flags();
-  if (!flags.given("bytes") && !flags.given("keys"))
-    throw command_failed(exit_bad_arguments, "quota set needs --bytes, --keys or both");
+  require_usage(flags.given("bytes") || flags.given("keys"),
+                "quota set needs --bytes, --keys or both");
   if (flags.given("bytes") && flags.text("bytes") != "none") {
     wanted.set_max_bytes(cli::parse_signed_bytes(flags.text("bytes")).value_or(0));
     if (wanted.max_bytes() <= 0)
-      throw command_failed(exit_bad_arguments,
-                           "--bytes must be a positive size such as 500MiB, not "
-                             + go::quote(flags.text("bytes")));
+      refuse_usage("--bytes must be a positive size such as 500MiB, not "
+                   + go::quote(flags.text("bytes")));
   }
   wanted.set_max_keys(parse_key_count(flags.text("keys")));
   if (flags.given("keys") && flags.text("keys") != "none" && wanted.max_keys() <= 0)
-    throw command_failed(exit_bad_arguments,
-                         "--keys must be positive and whole, such as 500 or 10k, not "
-                           + go::quote(flags.text("keys")));
+    refuse_usage("--keys must be positive and whole, such as 500 or 10k, not "
+                 + go::quote(flags.text("keys")));
   if (send_quota(it, wanted, true))
     print_effect(it, wanted);
   return exit_success;

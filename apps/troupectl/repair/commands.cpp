@@ -48,8 +48,8 @@ void print_salvage(context& it, const salvage_run& run, const std::string& outpu
 
 int salvage(context& it) try {
   const auto& output = it.flags().text("to");
-  if (it.arguments.empty() || output.empty())
-    throw command_failed(exit_bad_arguments, "salvage expects data directories, and --to FILE");
+  require_usage(!it.arguments.empty() && !output.empty(),
+                "salvage expects data directories, and --to FILE");
   it.json_lines(); // refuses other formats before the work
   refuse_member_files(output);
   for (const auto& path : {output, unapplied_path(output)})

@@ -111,9 +111,8 @@ private:
 
 int verify_directory(context& it) {
   const auto& given = it.arguments;
-  if (given.empty() || given.size() > 2)
-    throw command_failed(exit_bad_arguments,
-                         "verify expects a data directory, and may take its --wal-dir");
+  require_usage(!given.empty() && given.size() <= 2,
+                "verify expects a data directory, and may take its --wal-dir");
   if (given.size() == 2 && !has_segments(given[1]))
     throw command_failed(exit_error,
                          "'" + given[1] + "' holds no Raft log; verify one member at a time");

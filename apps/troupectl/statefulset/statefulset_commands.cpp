@@ -44,8 +44,7 @@ struct poll_result {
 /// Returns false after a signal.
 bool poll_until_done(context& it, const std::function<poll_result()>& check) {
   const auto interval = it.flags().duration("interval");
-  if (interval.count() <= 0)
-    throw command_failed(exit_bad_arguments, "--interval must be positive");
+  require_usage(interval.count() > 0, "--interval must be positive");
   std::stop_source stop;
   const interrupt on_signal([&] { stop.request_stop(); });
   for (std::string printed; !stop.stop_requested();) {
@@ -84,7 +83,7 @@ const std::string& object_name(const context& it, const std::string& expected) {
   };
   if (it.arguments.size() != 1 || it.arguments[0].empty()
       || !std::ranges::all_of(it.arguments[0], is_allowed))
-    throw command_failed(exit_bad_arguments, "expected one argument: " + expected);
+    refuse_usage("expected one argument: " + expected);
   return it.arguments[0];
 }
 
@@ -95,7 +94,7 @@ std::pair<member_set, std::size_t> open_own_pod(context& it) {
   const auto dash = name.rfind('-');
   const auto ordinal = go::parse_uint(name.substr(dash + 1), 10);
   if (dash == name.npos || dash == 0 || !ordinal.problem.empty())
-    throw command_failed(exit_bad_arguments, "expected one argument: " + expected);
+    refuse_usage("expected one argument: " + expected);
   return {open_member_set(it, name.substr(0, dash)), ordinal.value};
 }
 
@@ -334,8 +333,7 @@ int statefulset_control(context& it) {
   auto peer_urls = it.flags().list("peer-urls");
   auto objects = open_member_set(it, name);
   if (peer_urls.size() < objects.founding_pods())
-    throw command_failed(exit_bad_arguments, fmt::format("--peer-urls needs at least {} URLs",
-                                                         objects.founding_pods()));
+    refuse_usage(fmt::format("--peer-urls needs at least {} URLs", objects.founding_pods()));
   rollout_repair repair{objects, peer_urls.size(), it.flags().duration("unready-timeout")};
   membership_controller controller{it, std::move(objects), std::move(peer_urls)};
   std::string repaired;
@@ -379,8 +377,8 @@ std::unique_ptr<storage::directory_lock> lock_log(storage::file_system& files,
 
 int statefulset_replace_data(context& it) try {
   namespace fs = std::filesystem;
-  if (it.arguments.empty() || it.arguments.size() > 2)
-    throw command_failed(exit_bad_arguments, "expected a data directory, and at most one more");
+  require_usage(!it.arguments.empty() && it.arguments.size() <= 2,
+                "expected a data directory, and at most one more");
   const auto data = (fs::absolute(it.arguments[0]) / "").lexically_normal().parent_path();
   const bool has_new = it.arguments.size() == 2;
   if (has_new && !fs::exists(fs::path{it.arguments[1]} / data_directory::identity_name))
@@ -389,8 +387,7 @@ int statefulset_replace_data(context& it) try {
   std::unique_ptr<storage::directory_lock> lock;
   if (fs::exists(data)) {
     if (has_new && *fs::relative(it.arguments[1], data).begin() != "..")
-      throw command_failed(exit_bad_arguments,
-                           "the restored data must be outside " + data.string());
+      refuse_usage("the restored data must be outside " + data.string());
     lock = lock_log(files, data);
     const auto aside =
       fmt::format("{}.before-{:%Y%m%dT%H%M%S}Z", data.string(), fmt::gmtime(std::time(nullptr)));

@@ -14,9 +14,9 @@ std::unique_ptr<backup_target> open_target(const std::string& location,
       parse_s3_settings(location, [](const char* name) { return std::getenv(name); }),
       std::move(canceled));
   // The text omits the location, because a URL may contain a password.
-  if (location.empty() || location.starts_with("s3:") || location.find("://") != std::string::npos)
-    throw command_failed(exit_bad_arguments,
-                         "the backup location must be a directory or s3://BUCKET/PREFIX");
+  require_usage(!location.empty() && !location.starts_with("s3:")
+                  && location.find("://") == std::string::npos,
+                "the backup location must be a directory or s3://BUCKET/PREFIX");
   return open_directory_target(location);
 }
 

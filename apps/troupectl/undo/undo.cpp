@@ -51,42 +51,40 @@ const std::vector<flag> undo_flags{
 };
 
 void check_undo_arguments(const context& it) {
-  const auto require = [](bool valid, const std::string& problem) {
-    if (!valid)
-      throw command_failed(exit_bad_arguments, problem);
-  };
   const auto& flags = it.flags();
-  require(flags.integer("max-txn-ops") > 0, "--max-txn-ops must be positive");
+  require_usage(flags.integer("max-txn-ops") > 0, "--max-txn-ops must be positive");
   if (flags.given("resume")) {
     it.refuse_surplus(0, "--resume takes the keys from the plan");
     for (const std::string name :
          {"prefix", "exact", "to-revision", "to-time", "from", "timeline", "include-leased",
           "accept-nearby", "accept-cluster", "identity", "by"})
-      require(!flags.given(name), "--" + name + " cannot be used with --resume");
+      require_usage(!flags.given(name), "--" + name + " cannot be used with --resume");
     return;
   }
-  require(!flags.given("overwrite"), "--overwrite needs --resume");
+  require_usage(!flags.given("overwrite"), "--overwrite needs --resume");
   const auto& keys = it.arguments;
-  require(flags.boolean("prefix") ? !keys.empty()
-          : keys.empty()          ? !flags.list("exact").empty()
-                                  : keys.size() == 1 && !keys[0].empty(),
-          "undo needs one key, or prefixes with --prefix; --exact adds more keys");
+  require_usage(flags.boolean("prefix") ? !keys.empty()
+                : keys.empty()          ? !flags.list("exact").empty()
+                                        : keys.size() == 1 && !keys[0].empty(),
+                "undo needs one key, or prefixes with --prefix; --exact adds more keys");
   // An unset shell variable must not widen the undo to the whole store.
-  require(std::ranges::count(keys, std::string{}) == 0
-            || (keys.size() == 1 && flags.list("exact").empty()),
-          "an empty prefix selects all keys, so it cannot be used with other prefixes or --exact");
-  require(flags.given("to-revision") != flags.given("to-time"),
-          "undo needs either --to-revision or --to-time");
-  require(flags.given("to-time") || flags.integer("to-revision") > 0,
-          "--to-revision must be positive");
-  require(flags.given("from") || (!flags.boolean("accept-nearby") && !flags.given("timeline")),
-          "--accept-nearby and --timeline need --from");
-  require(!flags.given("by") || !flags.text("by").empty(), "--by needs a name or an address");
-  require(!flags.given("by") || !flags.given("from"), "--by cannot be used with --from");
-  require(flags.given("from") || (!flags.given("accept-cluster") && !flags.given("identity")),
-          "--accept-cluster and --identity need --from");
-  require(flags.given("to-time") || !flags.boolean("accept-nearby"),
-          "--accept-nearby needs --to-time");
+  require_usage(
+    std::ranges::count(keys, std::string{}) == 0
+      || (keys.size() == 1 && flags.list("exact").empty()),
+    "an empty prefix selects all keys, so it cannot be used with other prefixes or --exact");
+  require_usage(flags.given("to-revision") != flags.given("to-time"),
+                "undo needs either --to-revision or --to-time");
+  require_usage(flags.given("to-time") || flags.integer("to-revision") > 0,
+                "--to-revision must be positive");
+  require_usage(flags.given("from")
+                  || (!flags.boolean("accept-nearby") && !flags.given("timeline")),
+                "--accept-nearby and --timeline need --from");
+  require_usage(!flags.given("by") || !flags.text("by").empty(), "--by needs a name or an address");
+  require_usage(!flags.given("by") || !flags.given("from"), "--by cannot be used with --from");
+  require_usage(flags.given("from") || (!flags.given("accept-cluster") && !flags.given("identity")),
+                "--accept-cluster and --identity need --from");
+  require_usage(flags.given("to-time") || !flags.boolean("accept-nearby"),
+                "--accept-nearby needs --to-time");
 }
 
 /// Returns the ranges of --exact and the arguments in that order, without those that lie in
