@@ -9,6 +9,7 @@
 
 #include <algorithm>
 #include <array>
+#include <boost/algorithm/string/predicate.hpp>
 #include <cstdlib>
 #include <iterator>
 #include <ostream>
@@ -147,15 +148,10 @@ void print_connection_error(const invocation& how, const terminal& streams, std:
       << "The store or a prefix is full. 'troupectl status' says which, and what to do.\n";
 }
 
-bool equal_but_for_capitals(std::string_view a, std::string_view b) {
-  auto small = [](unsigned char c) { return std::tolower(c); };
-  return std::ranges::equal(a, b, {}, small, small);
-}
-
 bool is_among(std::string_view text, std::string_view choices) {
   std::istringstream words{std::string{choices}};
   return std::any_of(std::istream_iterator<std::string>(words), {},
-                     [&](const std::string& one) { return equal_but_for_capitals(text, one); });
+                     [&](const std::string& one) { return boost::iequals(text, one); });
 }
 
 /// What etcdctl leaves to the commands, which say no more than that the value is bad.

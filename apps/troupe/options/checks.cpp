@@ -5,6 +5,7 @@
 #include "actors/runtime/log/log.hpp"
 
 #include <algorithm>
+#include <boost/algorithm/string/join.hpp>
 #include <boost/algorithm/string/predicate.hpp>
 #include <map>
 #include <ranges>
@@ -55,13 +56,6 @@ void check_http_urls(const settings& given) {
           + http.to_string());
 }
 
-std::string joined(const std::vector<std::string>& urls) {
-  std::string result;
-  for (const auto& one : urls)
-    result += (result.empty() ? "" : ",") + one;
-  return result;
-}
-
 std::multiset<std::string> ports_of(const std::vector<std::string>& urls) {
   std::multiset<std::string> result;
   for (const auto& one : urls)
@@ -73,8 +67,9 @@ void check_advertised(const settings& given, std::string_view flag_name, std::st
   auto urls = given.urls(flag_name);
   for (const auto& one : urls)
     if (one.host.empty())
-      refuse("--" + std::string{flag_name} + " " + in_quotes(joined(url_texts(urls))) + " must be "
-             + std::string{form} + " (unexpected empty host (" + one.to_string() + "))");
+      refuse("--" + std::string{flag_name} + " " + in_quotes(boost::join(url_texts(urls), ","))
+             + " must be " + std::string{form} + " (unexpected empty host (" + one.to_string()
+             + "))");
 }
 
 void check_one_of(const settings& given, std::string_view flag_name,
@@ -201,8 +196,8 @@ void check_founding(const settings& given) {
     return seen.contains(one) && std::ranges::count(self->peer_urls, one) == 0;
   });
   if (takes_anothers_url || (!joins && ports_of(self->peer_urls) != ports_of(advertised)))
-    refuse("--initial-cluster has " + joined(self->peer_urls)
-           + " but --initial-advertise-peer-urls is " + joined(advertised));
+    refuse("--initial-cluster has " + boost::join(self->peer_urls, ",")
+           + " but --initial-advertise-peer-urls is " + boost::join(advertised, ","));
 }
 
 void check_ranges(const settings& given, problem_list& problems) {

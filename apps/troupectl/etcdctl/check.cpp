@@ -6,7 +6,7 @@
 #include "apps/troupectl/text/go_text.hpp"
 
 #include <array>
-#include <cstdio>
+#include <fmt/format.h>
 #include <ostream>
 
 namespace troupe::ctl {
@@ -115,12 +115,6 @@ bool print_errors(const load_result& got, std::ostream& out) {
   return false;
 }
 
-std::string decimals(double value, const char* form) {
-  std::array<char, 64> text{};
-  std::snprintf(text.data(), text.size(), form, value);
-  return text.data();
-}
-
 /// The verdict on each figure; true if all pass.
 bool judge(const load_result& got, std::int64_t rate, std::ostream& out) {
   constexpr double least_share = 0.9, most_seconds = 0.5, most_deviation = 0.1;
@@ -131,9 +125,9 @@ bool judge(const load_result& got, std::int64_t rate, std::ostream& out) {
       << static_cast<std::int64_t>(per_second) + 1 << " writes/s\n";
   bool prompt = got.slowest <= most_seconds;
   out << (prompt ? "PASS: Slowest request took " : "Slowest request took too long: ")
-      << decimals(got.slowest, "%f") << "s\n";
+      << fmt::format("{:f}", got.slowest) << "s\n";
   bool steady = got.deviation <= most_deviation;
-  out << (steady ? "PASS: Stddev is " : "Stddev too high: ") << decimals(got.deviation, "%f")
+  out << (steady ? "PASS: Stddev is " : "Stddev too high: ") << fmt::format("{:f}", got.deviation)
       << "s\n";
   return pass && fast && prompt && steady;
 }
@@ -194,7 +188,7 @@ int check_datascale(context& it) {
   if (!print_errors(got, it.out))
     return exit_error;
   it.out << "PASS: Approximate system memory used : "
-         << decimals((after - before) / (1024 * 1024), "%.2f") << " MB.\n";
+         << fmt::format("{:.2f}", (after - before) / (1024 * 1024)) << " MB.\n";
   return exit_success;
 }
 

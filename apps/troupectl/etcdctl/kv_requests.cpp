@@ -4,6 +4,7 @@
 #include "apps/troupectl/text/go_text.hpp"
 
 #include <algorithm>
+#include <boost/algorithm/string/case_conv.hpp>
 #include <map>
 
 namespace troupe::ctl {
@@ -103,15 +104,8 @@ key_range range_of(const flag_values& flags, const std::vector<std::string>& arg
   return result;
 }
 
-std::string upper(std::string text) {
-  std::ranges::transform(text, text.begin(), [](char c) {
-    return static_cast<char>(c >= 'a' && c <= 'z' ? c - 'a' + 'A' : c);
-  });
-  return text;
-}
-
 pb::RangeRequest::SortOrder sort_order(const std::string& text) {
-  auto name = upper(text);
+  auto name = boost::to_upper_copy(text);
   if (name.empty())
     return pb::RangeRequest::NONE;
   if (name == "ASCEND")
@@ -126,7 +120,7 @@ pb::RangeRequest::SortTarget sort_target(const std::string& text) {
     {"", pb::RangeRequest::KEY},          {"KEY", pb::RangeRequest::KEY},
     {"CREATE", pb::RangeRequest::CREATE}, {"MODIFY", pb::RangeRequest::MOD},
     {"VALUE", pb::RangeRequest::VALUE},   {"VERSION", pb::RangeRequest::VERSION}};
-  auto found = targets.find(upper(text));
+  auto found = targets.find(boost::to_upper_copy(text));
   if (found == targets.end())
     throw command_failed(exit_bad_feature, "bad sort target " + text);
   return found->second;

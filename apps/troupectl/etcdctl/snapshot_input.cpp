@@ -6,6 +6,8 @@
 #include "storage/backup/backup_file.hpp"
 #include "storage/fs/temporary_file.hpp"
 
+#include <boost/algorithm/string/replace.hpp>
+
 namespace troupe::ctl {
 
 namespace {
@@ -14,10 +16,8 @@ namespace {
 [[noreturn]] void rethrow_about(const std::string& path, const std::string& copy) try {
   rethrow_restore_error();
 } catch (const command_failed& error) {
-  std::string text = error.what();
-  if (const auto at = text.find(copy); at != std::string::npos)
-    text.replace(at, copy.size(), path);
-  throw command_failed(error.code, text);
+  throw command_failed(error.code,
+                       boost::replace_first_copy(std::string{error.what()}, copy, path));
 }
 
 } // namespace

@@ -16,6 +16,7 @@
 #include "storage/storage_error.hpp"
 
 #include <algorithm>
+#include <boost/algorithm/string/replace.hpp>
 #include <deque>
 #include <filesystem>
 #include <nlohmann/json.hpp>
@@ -266,10 +267,9 @@ import_download(context& it, restore_order order, running_source& source, restor
   return run_restore(order, shown);
 } catch (const storage::storage_error& error) {
   // The name of the temporary file means nothing to the user.
-  std::string text = error.what();
-  if (const auto at = text.find(order.backup); at != std::string::npos)
-    text.replace(at, order.backup.size(), "the snapshot of " + source.first_endpoint());
-  throw command_failed(exit_error, text);
+  throw command_failed(exit_error,
+                       boost::replace_first_copy(std::string{error.what()}, order.backup,
+                                                 "the snapshot of " + source.first_endpoint()));
 }
 
 restored_directory migrate_running_cluster(context& it, restore_order order) {

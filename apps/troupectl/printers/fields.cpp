@@ -1,15 +1,13 @@
 #include "apps/troupectl/printers/printers.hpp"
 #include "apps/troupectl/text/go_text.hpp"
 
+#include <boost/algorithm/string/join.hpp>
+#include <fmt/format.h>
 #include <ostream>
 
 namespace troupe::ctl {
 
 namespace {
-
-const char* word(bool value) {
-  return value ? "true" : "false";
-}
 
 /// `"Name" : value`, one per line.
 class fields_printer : public printer {
@@ -27,7 +25,7 @@ public:
     header(response.header());
     for (const auto& kv : response.kvs())
       pair("", kv);
-    field("More", word(response.more()));
+    field("More", fmt::to_string(response.more()));
     field("Count", response.count());
   }
 
@@ -40,7 +38,7 @@ public:
 
   void txn(const pb::TxnResponse& response) override {
     header(response.header());
-    field("Succeeded", word(response.succeeded()));
+    field("Succeeded", fmt::to_string(response.succeeded()));
     for (const auto& one : response.responses()) {
       if (one.has_response_put())
         put(one.response_put());
@@ -101,7 +99,7 @@ public:
         field("PeerURL", go::quote(url));
       for (const auto& url : one.clienturls())
         field("ClientURL", go::quote(url));
-      field("IsLearner", word(one.islearner()));
+      field("IsLearner", fmt::to_string(one.islearner()));
       out_ << '\n';
     }
   }
@@ -109,7 +107,7 @@ public:
   void health(const std::vector<endpoint_health>& all) override {
     for (const auto& one : all) {
       field("Endpoint", go::quote(one.endpoint));
-      field("Health", word(one.healthy));
+      field("Health", fmt::to_string(one.healthy));
       field("Took", one.took);
       field("Error", one.error);
       out_ << '\n';
@@ -125,14 +123,14 @@ public:
       field("DBSizeInUse", got.dbsizeinuse());
       field("DBSizeQuota", got.dbsizequota());
       field("Leader", got.leader());
-      field("IsLearner", word(got.islearner()));
+      field("IsLearner", fmt::to_string(got.islearner()));
       field("RaftIndex", got.raftindex());
       field("RaftTerm", got.raftterm());
       field("RaftAppliedIndex", got.raftappliedindex());
-      field("Errors", "[" + joined({got.errors().begin(), got.errors().end()}, " ") + "]");
+      field("Errors", "[" + boost::join(got.errors(), " ") + "]");
       field("Endpoint", go::quote(endpoint));
       field("DowngradeTargetVersion", go::quote(got.downgradeinfo().targetversion()));
-      field("DowngradeEnabled", word(got.downgradeinfo().enabled()));
+      field("DowngradeEnabled", fmt::to_string(got.downgradeinfo().enabled()));
       out_ << '\n';
     }
   }

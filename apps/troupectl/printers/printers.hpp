@@ -25,6 +25,29 @@ rows rows_of(const std::vector<endpoint_hash>& all);
 rows rows_of(const kv_hash_status& one);
 rows rows_of(const snapshot_status& one);
 
-std::string joined(const std::vector<std::string>& parts, std::string_view separator);
+/// The base of the formats that print lists as rows.
+class rows_printer : public printer {
+public:
+  using printer::printer;
+
+  void member_list(const pb::MemberListResponse& response) override {
+    print_rows(rows_of(response));
+  }
+  void status(const std::vector<endpoint_status>& all) override {
+    print_rows(rows_of(all));
+  }
+  void hash(const std::vector<endpoint_hash>& all) override {
+    print_rows(rows_of(all));
+  }
+  void kv_hash(const kv_hash_status& one) override {
+    print_rows(rows_of(one));
+  }
+  void snapshot(const snapshot_status& one) override {
+    print_rows(rows_of(one));
+  }
+
+private:
+  virtual void print_rows(rows all) = 0;
+};
 
 } // namespace troupe::ctl

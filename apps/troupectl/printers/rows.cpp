@@ -2,18 +2,12 @@
 #include "apps/troupectl/printers/printers.hpp"
 #include "apps/troupectl/text/go_text.hpp"
 
+#include <boost/algorithm/string/join.hpp>
+#include <fmt/format.h>
+
 namespace troupe::ctl {
 
 namespace {
-
-std::string yes_no(bool value) {
-  return value ? "true" : "false";
-}
-
-template <class List>
-std::string joined_list(const List& list, std::string_view separator) {
-  return joined({list.begin(), list.end()}, separator);
-}
 
 /// Of the file, in percent; 0 for a server that tells no size.
 std::string unused_share(std::int64_t used, std::int64_t size) {
@@ -22,29 +16,19 @@ std::string unused_share(std::int64_t used, std::int64_t size) {
 
 } // namespace
 
-std::string joined(const std::vector<std::string>& parts, std::string_view separator) {
-  std::string out;
-  for (const auto& part : parts) {
-    if (&part != &parts.front())
-      out += separator;
-    out += part;
-  }
-  return out;
-}
-
 rows rows_of(const pb::MemberListResponse& response) {
   rows result{{"ID", "Status", "Name", "Peer Addrs", "Client Addrs", "Is Learner"}, {}};
   for (const auto& one : response.members())
     result.lines.push_back({go::hex(one.id()), one.name().empty() ? "unstarted" : "started",
-                            one.name(), joined_list(one.peerurls(), ","),
-                            joined_list(one.clienturls(), ","), yes_no(one.islearner())});
+                            one.name(), boost::join(one.peerurls(), ","),
+                            boost::join(one.clienturls(), ","), fmt::to_string(one.islearner())});
   return result;
 }
 
 rows rows_of(const std::vector<endpoint_health>& all) {
   rows result{{"endpoint", "health", "took", "error"}, {}};
   for (const auto& one : all)
-    result.lines.push_back({one.endpoint, yes_no(one.healthy), one.took, one.error});
+    result.lines.push_back({one.endpoint, fmt::to_string(one.healthy), one.took, one.error});
   return result;
 }
 
@@ -59,10 +43,10 @@ rows rows_of(const std::vector<endpoint_status>& all) {
       {endpoint, go::hex(got.header().member_id()), got.version(), got.storageversion(),
        go::human_bytes(got.dbsize()), go::human_bytes(got.dbsizeinuse()),
        unused_share(got.dbsizeinuse(), got.dbsize()), go::human_bytes(got.dbsizequota()),
-       yes_no(got.leader() == got.header().member_id()), yes_no(got.islearner()),
+       fmt::to_string(got.leader() == got.header().member_id()), fmt::to_string(got.islearner()),
        std::to_string(got.raftterm()), std::to_string(got.raftindex()),
-       std::to_string(got.raftappliedindex()), joined_list(got.errors(), ", "),
-       got.downgradeinfo().targetversion(), yes_no(got.downgradeinfo().enabled())});
+       std::to_string(got.raftappliedindex()), boost::join(got.errors(), ", "),
+       got.downgradeinfo().targetversion(), fmt::to_string(got.downgradeinfo().enabled())});
   return result;
 }
 

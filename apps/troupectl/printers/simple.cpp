@@ -3,6 +3,7 @@
 #include "apps/troupectl/text/key_range.hpp"
 #include "apps/troupectl/text/safe_text.hpp"
 
+#include <boost/algorithm/string/join.hpp>
 #include <iomanip>
 #include <ostream>
 
@@ -23,10 +24,10 @@ std::string permission_text(const authpb::Permission& one) {
   return range_text(one.key(), one.range_end()) + (prefix ? " (prefix " + one.key() + ")" : "");
 }
 
-class simple_printer : public printer {
+class simple_printer : public rows_printer {
 public:
   simple_printer(print_options options, std::ostream& out, std::ostream& err)
-      : printer("simple"), options_(options), out_(out), err_(err) {}
+      : rows_printer("simple"), options_(options), out_(out), err_(err) {}
 
   void put(const pb::PutResponse& response) override {
     out_ << "OK\n";
@@ -93,7 +94,7 @@ public:
       std::vector<std::string> attached;
       for (const auto& one : response.keys())
         attached.push_back(shown(one));
-      out_ << ", attached keys([" << joined(attached, " ") << "])";
+      out_ << ", attached keys([" << boost::join(attached, " ") << "])";
     }
     out_ << '\n';
   }
@@ -122,10 +123,6 @@ public:
     changed(member, " promoted in cluster ", response.header());
   }
 
-  void member_list(const pb::MemberListResponse& response) override {
-    lines(rows_of(response));
-  }
-
   void health(const std::vector<endpoint_health>& all) override {
     for (const auto& one : all) {
       if (one.error.empty())
@@ -135,22 +132,6 @@ public:
         err_ << one.endpoint << " is unhealthy: failed to commit proposal: "
              << safe_text_if(options_.safe_errors, one.error) << '\n';
     }
-  }
-
-  void status(const std::vector<endpoint_status>& all) override {
-    lines(rows_of(all));
-  }
-
-  void hash(const std::vector<endpoint_hash>& all) override {
-    lines(rows_of(all));
-  }
-
-  void kv_hash(const kv_hash_status& one) override {
-    lines(rows_of(one));
-  }
-
-  void snapshot(const snapshot_status& one) override {
-    lines(rows_of(one));
   }
 
   // As the generated String of Go's protobuf: fields that are not 0, each with a blank behind it.
@@ -231,9 +212,9 @@ private:
     out_ << "Member " << padded_hex(member) << how << padded_hex(header.cluster_id()) << '\n';
   }
 
-  void lines(const rows& all) {
+  void print_rows(rows all) override {
     for (const auto& line : all.lines)
-      out_ << shown(joined(line, ", ")) << '\n';
+      out_ << shown(boost::join(line, ", ")) << '\n';
   }
 
   print_options options_;

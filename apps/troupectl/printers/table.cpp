@@ -30,33 +30,17 @@ std::string centered(const std::string& text, std::size_t width) {
 }
 
 /// As Go's tablewriter frames it: a heading in upper case and centred, cells to the right.
-class table_printer : public printer {
+class table_printer : public rows_printer {
 public:
   table_printer(print_options options, std::ostream& out)
-      : printer("table"), safe_(options.safe), out_(out) {}
+      : rows_printer("table"), safe_(options.safe), out_(out) {}
 
-  void member_list(const pb::MemberListResponse& response) override {
-    frame(rows_of(response));
-  }
   void health(const std::vector<endpoint_health>& all) override {
-    frame(rows_of(all));
-  }
-  void status(const std::vector<endpoint_status>& all) override {
-    frame(rows_of(all));
-  }
-  void hash(const std::vector<endpoint_hash>& all) override {
-    frame(rows_of(all));
-  }
-  void kv_hash(const kv_hash_status& one) override {
-    frame(rows_of(one));
-  }
-
-  void snapshot(const snapshot_status& one) override {
-    frame(rows_of(one));
+    print_rows(rows_of(all));
   }
 
 private:
-  void frame(rows all) {
+  void print_rows(rows all) override {
     if (safe_)
       for (auto& cells : all.lines)
         std::ranges::transform(cells, cells.begin(), safe_line);

@@ -5,15 +5,16 @@
 
 #include <array>
 #include <cmath>
-#include <cstdio>
-#include <cwctype>
+#include <fmt/format.h>
 #include <limits>
 
 namespace troupe::ctl::go {
 
 namespace {
 
-constexpr std::string_view hex_digits = "0123456789abcdef";
+/// The letters that may follow a backslash, and the characters that they stand for.
+constexpr std::string_view escape_letters = "abfnrtv\\\"";
+constexpr std::string_view escape_meanings = "\a\b\f\n\r\t\v\\\"";
 
 /// The value of one digit in any base up to 36; 255 if it is none.
 int digit_value(char c) {
@@ -24,11 +25,6 @@ int digit_value(char c) {
   if (c >= 'A' && c <= 'Z')
     return c - 'A' + 10;
   return 255;
-}
-
-void append_hex(std::string& out, char32_t code, int digits) {
-  for (int shift = (digits - 1) * 4; shift >= 0; shift -= 4)
-    out += hex_digits[(code >> shift) & 15];
 }
 
 /// What strconv.IsPrint says, without its table of unassigned code points: control characters,
@@ -65,61 +61,21 @@ bool is_printable(char32_t code) {
   return (code & 0xfffe) != 0xfffe;
 }
 
-void append_escaped(std::string& out, char32_t code) {
-  switch (code) {
-  case '\a':
-    out += "\\a";
-    return;
-  case '\b':
-    out += "\\b";
-    return;
-  case '\f':
-    out += "\\f";
-    return;
-  case '\n':
-    out += "\\n";
-    return;
-  case '\r':
-    out += "\\r";
-    return;
-  case '\t':
-    out += "\\t";
-    return;
-  case '\v':
-    out += "\\v";
-    return;
-  default:
-    break;
-  }
-  if (code < ' ' || code == 0x7f) {
-    out += "\\x";
-    append_hex(out, code, 2);
-  } else if (code < 0x10000) {
-    out += "\\u";
-    append_hex(out, code, 4);
-  } else {
-    out += "\\U";
-    append_hex(out, code, 8);
-  }
-}
-
 } // namespace
 
 std::string quote(std::string_view text) {
   std::string out = "\"";
   while (!text.empty()) {
     auto next = first_character(text);
-    if (!next.valid) {
-      out += "\\x";
-      append_hex(out, static_cast<unsigned char>(text[0]), 2);
-    } else if (next.code == '"' || next.code == '\\') {
-      out += '\\';
-      out += static_cast<char>(next.code);
-    } else if (is_printable(next.code)) {
+    const std::uint32_t code = next.code;
+    if (const auto known = escape_meanings.find(text[0]); known != std::string_view::npos)
+      out.append({'\\', escape_letters[known]});
+    else if (!next.valid || code < ' ' || code == 0x7f)
+      out += escaped_hex(text.substr(0, 1));
+    else if (is_printable(code))
       out += text.substr(0, next.length);
-    } else {
-      append_escaped(out, next.code);
-    }
+    else
+      out += code < 0x10000 ? fmt::format("\\u{:04x}", code) : fmt::format("\\U{:08x}", code);
     text.remove_prefix(next.length);
   }
   return out + '"';
@@ -141,9 +97,8 @@ bool read_escape(std::string_view text, std::size_t& at, std::string& out) {
     }
     return true;
   };
-  static constexpr std::string_view letters = "abfnrtv\\\"", meanings = "\a\b\f\n\r\t\v\\\"";
-  if (auto known = letters.find(c); known != letters.npos) {
-    out += meanings[known];
+  if (auto known = escape_letters.find(c); known != std::string_view::npos) {
+    out += escape_meanings[known];
     return true;
   }
   char32_t value = 0;
@@ -256,18 +211,13 @@ std::string duration(std::chrono::nanoseconds span) {
 }
 
 std::string hex(std::uint64_t value, int width) {
-  std::array<char, 32> text{};
-  auto length = std::snprintf(text.data(), text.size(), "%0*llx", width,
-                              static_cast<unsigned long long>(value));
-  return {text.data(), static_cast<std::size_t>(length)};
+  return fmt::format("{:0{}x}", value, width);
 }
 
 std::string escaped_hex(std::string_view bytes) {
   std::string out;
-  for (unsigned char c : bytes) {
-    out += "\\x";
-    append_hex(out, c, 2);
-  }
+  for (unsigned char c : bytes)
+    out += fmt::format("\\x{:02x}", c);
   return out;
 }
 
@@ -277,9 +227,7 @@ std::string human_bytes(std::uint64_t bytes) {
   constexpr std::array<const char*, 7> units{"B", "kB", "MB", "GB", "TB", "PB", "EB"};
   auto unit = static_cast<std::size_t>(std::floor(std::log(bytes) / std::log(1000)));
   auto value = std::floor(static_cast<double>(bytes) / std::pow(1000, unit) * 10 + 0.5) / 10;
-  std::array<char, 48> text{};
-  std::snprintf(text.data(), text.size(), value < 10 ? "%.1f %s" : "%.0f %s", value, units[unit]);
-  return text.data();
+  return fmt::format("{:.{}f} {}", value, value < 10 ? 1 : 0, units[unit]);
 }
 
 } // namespace troupe::ctl::go
