@@ -2,6 +2,7 @@
 #include "apps/troupectl/browse/commands.hpp"
 #include "apps/troupectl/command_line/exit.hpp"
 #include "apps/troupectl/connection/blocking_watch.hpp"
+#include "apps/troupectl/connection/key_request.hpp"
 #include "apps/troupectl/text/go_json.hpp"
 #include "apps/troupectl/text/go_text.hpp"
 
@@ -84,10 +85,7 @@ private:
   using event_list = google::protobuf::RepeatedPtrField<mvccpb::Event>;
 
   pb::RangeResponse at(std::int64_t revision) {
-    pb::RangeRequest request;
-    request.set_key(key_);
-    request.set_revision(revision);
-    return it_.client().call(request);
+    return it_.client().call(key_request(key_, revision));
   }
 
   /// Returns where to go on if the revisions from `from` on are compacted.

@@ -1,5 +1,6 @@
 #include "apps/troupectl/changes/etcd_queries.hpp"
 
+#include "apps/troupectl/connection/key_request.hpp"
 #include "storage/mvcc/digest.hpp"
 
 #include <algorithm>
@@ -9,18 +10,12 @@ namespace troupe::ctl {
 
 namespace {
 
-pb::RangeRequest probe_at(std::int64_t revision) {
-  pb::RangeRequest request;
-  request.set_key("troupectl");
-  request.set_count_only(true);
-  request.set_revision(revision);
-  return request;
-}
+constexpr auto probed_key = "troupectl";
 
 } // namespace
 
 pb::ResponseHeader catch_up(client& member) {
-  return member.call(probe_at(0)).header();
+  return member.call(probe_request(probed_key)).header();
 }
 
 std::optional<pb::RangeResponse> range_unless_compacted(client& from,
@@ -34,12 +29,13 @@ std::optional<pb::RangeResponse> range_unless_compacted(client& from,
 
 std::int64_t read_compact_revision(client& from, std::int64_t known) {
   auto compacted = std::max<std::int64_t>(known, 1);
-  if (range_unless_compacted(from, probe_at(compacted)))
+  if (range_unless_compacted(from, probe_request(probed_key, compacted)))
     return known;
   auto readable = catch_up(from).revision();
   while (readable - compacted > 1) {
     const auto middle = compacted + (readable - compacted) / 2;
-    (range_unless_compacted(from, probe_at(middle)) ? readable : compacted) = middle;
+    (range_unless_compacted(from, probe_request(probed_key, middle)) ? readable : compacted) =
+      middle;
   }
   return readable;
 }

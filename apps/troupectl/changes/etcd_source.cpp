@@ -2,6 +2,7 @@
 
 #include "apps/troupectl/changes/etcd_queries.hpp"
 #include "apps/troupectl/changes/hidden_key.hpp"
+#include "apps/troupectl/connection/key_request.hpp"
 #include "apps/troupectl/transfer/snapshot_download.hpp"
 #include "storage/backup/backup_file.hpp"
 #include "storage/changes/replayer.hpp"
@@ -98,10 +99,8 @@ bool etcd_source::continues(const troupepb::Position& after, const troupepb::Pos
     return false;
   if (after.last_key().empty())
     return true;
-  pb::RangeRequest request;
-  request.set_key(after.last_key());
-  request.set_revision(after.revision());
-  const auto found = range_unless_compacted(client_, request);
+  const auto found =
+    range_unless_compacted(client_, key_request(after.last_key(), after.revision()));
   return !found || (found->kvs().empty() ? 0 : pair_hash(found->kvs(0))) == after.last_key_hash();
 }
 

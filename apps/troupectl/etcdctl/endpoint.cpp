@@ -1,4 +1,5 @@
 #include "apps/troupectl/command_line/exit.hpp"
+#include "apps/troupectl/connection/key_request.hpp"
 #include "apps/troupectl/etcdctl/commands.hpp"
 #include "apps/troupectl/etcdctl/endpoints.hpp"
 #include "apps/troupectl/text/go_text.hpp"
@@ -63,9 +64,7 @@ std::string alarm_problem(client& to) {
 /// Returns why a linearizable read fails, or an empty string. A denied read counts as a success.
 std::string read_problem(const context& it, client& to) {
   try {
-    pb::RangeRequest request;
-    request.set_key("health");
-    to.call(request);
+    to.call(key_request("health"));
   } catch (const call_failed& error) {
     if (error.status != status_permission_denied)
       return it.with_cause(error);

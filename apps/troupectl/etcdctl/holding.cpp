@@ -2,6 +2,7 @@
 
 #include "actors/client/recipes/lease_keeper.hpp"
 #include "apps/troupectl/command_line/exit.hpp"
+#include "apps/troupectl/connection/key_request.hpp"
 
 namespace troupe::ctl {
 
@@ -123,9 +124,7 @@ holding::end holding::wait_for_end() {
 }
 
 pb::RangeResponse holding::read_key() {
-  pb::RangeRequest request;
-  request.set_key(entry_.key);
-  return client_.call(request);
+  return client_.call(key_request(entry_.key));
 }
 
 bool holding::release() {

@@ -1,5 +1,6 @@
 #include "apps/troupectl/command_line/exit.hpp"
 #include "apps/troupectl/connection/blocking_watch.hpp"
+#include "apps/troupectl/connection/key_request.hpp"
 #include "apps/troupectl/etcdctl/commands.hpp"
 #include "apps/troupectl/etcdctl/kv_requests.hpp"
 #include "apps/troupectl/password.hpp"
@@ -142,9 +143,7 @@ private:
 };
 
 std::int64_t mirror::copy_base() {
-  pb::RangeRequest probe;
-  probe.set_key(prefix_.empty() ? "foo" : prefix_);
-  auto revision = source_.call(probe).header().revision();
+  auto revision = source_.call(key_request(prefix_.empty() ? "foo" : prefix_)).header().revision();
   pb::RangeRequest request;
   request.set_key(prefix_.empty() ? std::string(1, '\0') : prefix_);
   request.set_range_end(prefix_end(prefix_));

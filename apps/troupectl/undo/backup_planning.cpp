@@ -5,9 +5,9 @@
 #include "apps/troupectl/backup/timeline_consent.hpp"
 #include "apps/troupectl/changes/change_source.hpp"
 #include "apps/troupectl/command_line/time_text.hpp"
+#include "apps/troupectl/connection/key_request.hpp"
 #include "apps/troupectl/system/interrupt.hpp"
 #include "apps/troupectl/text/go_text.hpp"
-#include "apps/troupectl/undo/key_reads.hpp"
 
 #include <ostream>
 
@@ -136,7 +136,7 @@ void plan_from_backup(context& it, const std::vector<paged_range>& ranges, undo_
   try {
     backup_restorer from{it, shown, it.flags().text("from")};
     const auto moment = find_in_backup(it, from);
-    const auto now = header_at(it.client(), ranges.front().key);
+    const auto now = it.client().call(probe_request(ranges.front().key)).header();
     const auto match = match_history(it, moment, now);
     if (match == history_match::other)
       reject_history(it, moment, now.cluster_id());

@@ -1,7 +1,7 @@
 #include "apps/troupectl/undo/quota_forecast.hpp"
 
+#include "apps/troupectl/connection/key_request.hpp"
 #include "apps/troupectl/quota/fetch_quotas.hpp"
-#include "apps/troupectl/undo/key_reads.hpp"
 #include "storage/quota/verdict.hpp"
 
 #include <algorithm>
@@ -74,7 +74,7 @@ quota_verdict forecast_quotas(context& it, undo_plan& plan, bool has_several_tra
   if (quotas.quotas().empty())
     return {};
   const auto size_of = [&](const std::string& key) {
-    const auto found = read_key(it.client(), key);
+    const auto found = it.client().call(key_request(key));
     return found.kvs().empty() ? 0 : std::ssize(found.kvs(0).value());
   };
   quota_forecast now{quotas, false, size_of};

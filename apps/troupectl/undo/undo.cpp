@@ -1,5 +1,6 @@
 #include "actors/runtime/text/count_text.hpp"
 #include "apps/troupectl/confirm.hpp"
+#include "apps/troupectl/connection/key_request.hpp"
 #include "apps/troupectl/connection_arguments.hpp"
 #include "apps/troupectl/encryption/key_flags.hpp"
 #include "apps/troupectl/progress.hpp"
@@ -9,7 +10,6 @@
 #include "apps/troupectl/text/safe_text.hpp"
 #include "apps/troupectl/undo/backup_planning.hpp"
 #include "apps/troupectl/undo/commands.hpp"
-#include "apps/troupectl/undo/key_reads.hpp"
 #include "apps/troupectl/undo/quota_forecast.hpp"
 #include "apps/troupectl/undo/undo_planner.hpp"
 #include "apps/troupectl/undo/undo_writer.hpp"
@@ -175,7 +175,9 @@ private:
   }
 
   pb::ResponseHeader current_header(std::int64_t revision = 0) {
-    return header_at(it_.client(), resumed_ ? first_key_ : ranges_.front().key, revision);
+    return it_.client()
+      .call(probe_request(resumed_ ? first_key_ : ranges_.front().key, revision))
+      .header();
   }
 
   void report_skip(const undo_step& step, std::string_view reason) {

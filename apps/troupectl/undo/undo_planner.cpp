@@ -2,7 +2,7 @@
 
 #include "apps/troupectl/authors/author_text.hpp"
 #include "apps/troupectl/authors/revision_time.hpp"
-#include "apps/troupectl/undo/key_reads.hpp"
+#include "apps/troupectl/connection/key_request.hpp"
 
 #include <ostream>
 #include <utility>
@@ -68,7 +68,7 @@ void undo_planner::replan() {
   plan_.header = earlier.header;
   earlier.rewind();
   earlier.for_each([&](const undo_step& step) {
-    const auto found = read_key(it_.client(), step.kv().key());
+    const auto found = it_.client().call(key_request(step.kv().key()));
     if (!is_done(step, found))
       plan_change({step.type() == undo_step::PUT ? &step.kv() : nullptr,
                    found.kvs().empty() ? nullptr : &found.kvs(0)});
