@@ -2,11 +2,11 @@
 
 #include "actors/auth/jwt_key.hpp"
 #include "actors/runtime/log/log.hpp"
+#include "actors/runtime/text/base64.hpp"
 #include "actors/runtime/text/go_duration.hpp"
 #include "messages/ensure.hpp"
 
 #include <algorithm>
-#include <google/protobuf/stubs/strutil.h>
 #include <map>
 #include <nlohmann/json.hpp>
 #include <stdexcept>
@@ -22,19 +22,22 @@ using option_map = std::map<std::string, std::string>;
 
 constexpr std::chrono::minutes default_jwt_ttl{5};
 
-std::string encode_segment(std::string_view bytes) {
-  std::string text;
-  google::protobuf::WebSafeBase64Escape({bytes.data(), bytes.size()}, &text);
+/// Converts between the standard base64 alphabet and that of URLs, in either direction.
+std::string swap_alphabet(std::string text) {
+  constexpr std::string_view from = "+/-_", to = "-_+/";
+  for (char& each : text)
+    if (const auto at = from.find(each); at != std::string_view::npos)
+      each = to[at];
   return text;
+}
+
+std::string encode_segment(std::string_view bytes) {
+  return swap_alphabet(encode_unpadded_base64(bytes));
 }
 
 /// Returns an empty string unless `text` is canonical base64url without padding.
 std::string decode_segment(std::string_view text) {
-  std::string bytes;
-  if (!google::protobuf::WebSafeBase64Unescape({text.data(), text.size()}, &bytes)
-      || encode_segment(bytes) != text)
-    return {};
-  return bytes;
+  return decode_unpadded_base64(swap_alphabet(std::string{text})).value_or("");
 }
 
 /// If the segment is not a JSON object, `find` finds nothing in the result.

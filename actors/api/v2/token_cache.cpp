@@ -1,21 +1,20 @@
 #include "actors/api/v2/token_cache.hpp"
 
 #include "actors/auth/authenticator.hpp"
+#include "actors/runtime/text/base64.hpp"
 #include "actors/runtime/text/utf8.hpp"
 
 #include <boost/beast/core/string.hpp>
-#include <google/protobuf/stubs/strutil.h>
 #include <utility>
 
 namespace troupe::v2_http {
 
 std::optional<basic_credentials> parse_basic_credentials(std::string_view authorization) {
   constexpr std::string_view scheme = "Basic ";
-  std::string text;
   if (!boost::beast::iequals(std::string{authorization.substr(0, scheme.size())},
-                             std::string{scheme})
-      || !google::protobuf::Base64Unescape(std::string{authorization.substr(scheme.size())}, &text))
+                             std::string{scheme}))
     return std::nullopt;
+  const auto text = decode_base64(authorization.substr(scheme.size())).value_or("");
   const auto colon = text.find(':');
   if (colon == std::string::npos || !is_utf8(text))
     return std::nullopt;

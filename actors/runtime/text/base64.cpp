@@ -39,4 +39,16 @@ std::optional<std::string> decode_canonical_base64(std::string_view text) {
   return bytes;
 }
 
+std::string encode_unpadded_base64(std::string_view bytes) {
+  auto text = encode_base64(bytes);
+  std::erase(text, '=');
+  return text;
+}
+
+std::optional<std::string> decode_unpadded_base64(std::string_view text) {
+  if (text.contains('='))
+    return std::nullopt;
+  return decode_canonical_base64(std::string{text} + std::string((4 - text.size() % 4) % 4, '='));
+}
+
 } // namespace troupe

@@ -1,4 +1,4 @@
-// Base64 with the standard alphabet and padding (RFC 4648, section 4).
+// Base64 with the standard alphabet (RFC 4648, section 4).
 
 #pragma once
 
@@ -24,5 +24,9 @@ std::optional<std::string> decode_base64(std::string_view text);
 
 /// Returns nothing unless `text` is exactly what `encode_base64` writes.
 std::optional<std::string> decode_canonical_base64(std::string_view text);
+
+/// The same without padding, as in JWTs and age files. Decodes only canonical text.
+std::string encode_unpadded_base64(std::string_view bytes);
+std::optional<std::string> decode_unpadded_base64(std::string_view text);
 
 } // namespace troupe

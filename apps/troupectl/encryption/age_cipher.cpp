@@ -1,5 +1,6 @@
 #include "apps/troupectl/encryption/age_cipher.hpp"
 
+#include "actors/runtime/text/base64.hpp"
 #include "apps/troupectl/encryption/age_primitives.hpp"
 
 #include <openssl/crypto.h>
@@ -31,7 +32,7 @@ stanza wrap_file_key(const std::string& file_key, const recipient& to) {
   const auto ephemeral = random_bytes(key_bytes);
   const auto share = x25519_public_key(ephemeral);
   const auto key = wrapping_key(x25519(ephemeral, share, to.public_key).value(), share, to);
-  return {{std::string{x25519_type}, encode_unpadded(share)},
+  return {{std::string{x25519_type}, encode_unpadded_base64(share)},
           seal(key, chunk_nonce(0, false), file_key)};
 }
 
@@ -74,7 +75,7 @@ encryptor::encryptor(const std::vector<recipient>& recipients)
 
 std::string encryptor::header_with(const std::vector<stanza>& all) const {
   const auto text = header_text(all);
-  return text + ' ' + encode_unpadded(header_mac(file_key_, text)) + '\n';
+  return text + ' ' + encode_unpadded_base64(header_mac(file_key_, text)) + '\n';
 }
 
 std::string encryptor::add(std::string_view plaintext) {

@@ -69,23 +69,16 @@ std::string header_text(const std::vector<stanza>& stanzas) {
     for (const auto& argument : each.arguments)
       text += ' ' + argument;
     text += '\n';
-    const auto body = encode_unpadded(each.body);
+    const auto body = encode_unpadded_base64(each.body);
     for (std::size_t at = 0; at <= body.size(); at += body_columns)
       text += body.substr(at, body_columns) + '\n';
   }
   return text + "---";
 }
 
-std::string encode_unpadded(std::string_view bytes) {
-  auto text = encode_base64(bytes);
-  std::erase(text, '=');
-  return text;
-}
-
 std::string decode_unpadded(std::string_view text) {
-  const auto bytes =
-    decode_canonical_base64(std::string{text} + std::string((4 - text.size() % 4) % 4, '='));
-  require_syntax(bytes && text.find('=') == std::string_view::npos);
+  const auto bytes = decode_unpadded_base64(text);
+  require_syntax(bytes.has_value());
   return *bytes;
 }
 

@@ -47,10 +47,7 @@ header parse_header(std::string_view start);
 /// Returns the part of a header that its MAC covers.
 std::string header_text(const std::vector<stanza>& stanzas);
 
-/// Base64 without padding.
-std::string encode_unpadded(std::string_view bytes);
-
-/// @throws corrupt_file
+/// Decodes base64 without padding. @throws corrupt_file
 std::string decode_unpadded(std::string_view text);
 
 } // namespace troupe::ctl::age

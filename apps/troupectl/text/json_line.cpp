@@ -9,7 +9,6 @@
 
 #include <algorithm>
 #include <cctype>
-#include <google/protobuf/stubs/strutil.h>
 #include <nlohmann/json.hpp>
 
 namespace troupe::ctl {
@@ -43,12 +42,12 @@ std::string bytes_of(const json& line, const char* name, bool base64) {
       throw bad_line('"' + std::string{name} + "\" is not base64, but --base64 is set");
     return std::move(*decoded);
   }
-  std::string bytes;
-  bool marked = value.is_object() && value.size() == 1 && value.contains("base64")
-                && value["base64"].is_string();
-  if (marked && google::protobuf::Base64Unescape(value["base64"].get<std::string>(), &bytes))
-    return bytes;
-  throw bad_line('"' + std::string{name} + R"(" is neither a string nor {"base64":"..."})");
+  if (!value.is_object() || value.size() != 1 || !value.contains("base64")
+      || !value["base64"].is_string())
+    throw bad_line('"' + std::string{name} + R"(" is neither a string nor {"base64":"..."})");
+  if (auto bytes = decode_base64(value["base64"].get_ref<const std::string&>()))
+    return std::move(*bytes);
+  throw bad_line('"' + std::string{name} + "\" is not base64 with padding and without white space");
 }
 
 std::int64_t number_of(const json& line, const char* name) {

@@ -3,13 +3,14 @@
 #include "actors/auth/jwt.hpp"
 #include "actors/auth/jwt_key.hpp"
 #include "actors/net/tls/openssl_ptr.hpp"
+#include "actors/runtime/text/base64.hpp"
 #include "messages/ensure.hpp"
 #include "storage/fs/temporary_directory.hpp"
 
+#include <algorithm>
 #include <cstdlib>
 #include <filesystem>
 #include <fstream>
-#include <google/protobuf/stubs/strutil.h>
 #include <memory>
 #include <openssl/evp.h>
 #include <openssl/pem.h>
@@ -20,8 +21,9 @@
 namespace troupe::auth::test_keys {
 
 inline std::string base64url(const std::string& bytes) {
-  std::string text;
-  google::protobuf::WebSafeBase64Escape(bytes, &text);
+  auto text = encode_unpadded_base64(bytes);
+  std::ranges::replace(text, '+', '-');
+  std::ranges::replace(text, '/', '_');
   return text;
 }
 

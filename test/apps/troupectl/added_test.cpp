@@ -163,7 +163,7 @@ TEST(JsonLine, SaysWhatIsWrong) {
   EXPECT_EQ(problem(R"({"key":""})"), R"("key" is empty)");
   EXPECT_EQ(problem(R"({"key":7})"), R"("key" is neither a string nor {"base64":"..."})");
   EXPECT_EQ(problem(R"({"key":"k","value":{"base64":"?"}})"),
-            R"("value" is neither a string nor {"base64":"..."})");
+            R"("value" is not base64 with padding and without white space)");
   EXPECT_EQ(problem(R"({"key":"k","value":null})"),
             R"("value" is neither a string nor {"base64":"..."})");
   EXPECT_EQ(problem(R"({"key":"k","lease":"xyz"})"), R"("lease" is not an ID in hexadecimal)");

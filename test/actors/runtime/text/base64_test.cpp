@@ -28,5 +28,12 @@ TEST(base64_text, canonical_text_has_no_unused_bits_or_surplus_padding) {
   }
 }
 
+TEST(base64_text, unpadded_text_is_canonical_and_has_no_padding) {
+  EXPECT_EQ(encode_unpadded_base64("f"), "Zg");
+  EXPECT_EQ(decode_unpadded_base64("Zg"), "f");
+  for (const auto* text : {"Zg==", "Zg=", "Zh", "Z"})
+    EXPECT_EQ(decode_unpadded_base64(text), std::nullopt) << text;
+}
+
 } // namespace
 } // namespace troupe
