@@ -1,7 +1,7 @@
 #include "actors/auth/jwt_key.hpp"
 
 #include "actors/net/tls/pem.hpp"
-#include "storage/fs/secret_file.hpp"
+#include "storage/fs/text_file.hpp"
 
 #include <algorithm>
 #include <array>
@@ -77,14 +77,12 @@ const signing_method& find_method(std::string_view name) {
 }
 
 std::string read_key_file(const std::string& path) try {
-  auto content = read_secret_file(path);
+  auto content = read_small_file(path);
   if (content.empty())
     throw std::invalid_argument{"key file " + path + " is empty"};
   return content;
-} catch (const std::range_error&) {
-  throw std::invalid_argument{"key file " + path + " is larger than 1 MiB"};
-} catch (const std::system_error& error) {
-  throw std::invalid_argument{"failed to read key file " + path + ": " + error.code().message()};
+} catch (const std::runtime_error& error) {
+  throw std::invalid_argument{"failed to read key file " + path + ": " + error.what()};
 }
 
 bool is_on_curve(const EVP_PKEY* key, const char* curve) {

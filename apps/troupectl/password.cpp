@@ -1,6 +1,6 @@
 #include "apps/troupectl/password.hpp"
 
-#include "storage/fs/secret_file.hpp"
+#include "storage/fs/text_file.hpp"
 
 #include <array>
 #include <csignal>

@@ -2,9 +2,9 @@
 
 #include "actors/net/tls/pem.hpp"
 #include "actors/net/tls/tls_error.hpp"
+#include "storage/fs/text_file.hpp"
 
 #include <algorithm>
-#include <array>
 #include <cstdlib>
 #include <openssl/err.h>
 #include <set>
@@ -23,18 +23,8 @@ openssl_ptr<BIO> open_file(const std::filesystem::path& file, const std::string&
   return result;
 }
 
-std::string read_text(const std::filesystem::path& file, const std::string& failure) {
-  constexpr std::size_t max_bytes = 64 << 20;
-  const auto from = open_file(file, failure);
-  std::string result;
-  std::array<char, 4096> buffer{};
-  for (std::size_t size = 0; BIO_read_ex(from.get(), buffer.data(), buffer.size(), &size) == 1;)
-    if (result.append(buffer.data(), size).size() > max_bytes)
-      throw tls_error{failure + ": it is larger than 64 MiB"};
-  if (ERR_peek_error() != 0)
-    throw_error(failure);
-  return result;
-}
+/// Real CA bundles have a few hundred KiB.
+constexpr std::size_t max_pem_mib = 64;
 
 void note_skipped(warnings* skipped, int line, const std::string& problem) {
   if (skipped != nullptr)
@@ -48,7 +38,12 @@ pem_file split_and_note(std::string_view pem, warnings* skipped) {
   return result;
 }
 
-[[noreturn]] void fail_without(const std::string& wanted, const pem_file& file) {
+[[noreturn]] void fail_without(const std::string& wanted, std::string_view pem,
+                               const pem_file& file) {
+  if (is_wide_or_binary(pem) && file.blocks.empty())
+    throw tls_error{
+      "no " + wanted
+      + " found: the file is UTF-16 or binary, such as DER; it must be PEM text in UTF-8"};
   const auto& damaged = file.damaged_lines;
   throw tls_error{"no " + wanted + " found"
                   + (damaged.empty() ? ""
@@ -87,7 +82,7 @@ struct certificate_parser {
         break;
     }
     if (result.empty())
-      fail_without("PEM certificate", file);
+      fail_without("PEM certificate", pem, file);
     return result;
   }
 };
@@ -97,8 +92,8 @@ template <class Parser>
 auto parse_file(const std::string& kind, const std::filesystem::path& file, Parser parse,
                 load_report& report) {
   const auto name = "TLS " + kind + " file " + file.string();
-  const auto text = read_text(file, "failed to load " + name);
   try {
+    const auto text = read_small_file(file, max_pem_mib);
     warnings skipped;
     auto result = parse(text, &skipped);
     for (const auto& each : skipped)
@@ -106,7 +101,7 @@ auto parse_file(const std::string& kind, const std::filesystem::path& file, Pars
     if (auto tail = split_pem(text).unfinished; !tail.empty())
       report.unfinished[file] = std::move(tail);
     return result;
-  } catch (const tls_error& error) {
+  } catch (const std::runtime_error& error) {
     throw tls_error{"failed to load " + name + ": " + error.what()};
   }
 }
@@ -161,7 +156,7 @@ std::shared_ptr<EVP_PKEY> parse_private_key(std::string_view pem, warnings* skip
   if (encrypted)
     throw tls_error{
       "no unencrypted PEM private key found: the key is encrypted; remove its passphrase"};
-  fail_without("unencrypted PEM private key", file);
+  fail_without("unencrypted PEM private key", pem, file);
 }
 
 key_pair read_key_pair(const std::filesystem::path& certificate, const std::filesystem::path& key,
@@ -187,13 +182,13 @@ certificate_list read_system_cas() {
   for (const auto& file : system_ca_files()) {
     pem_file content;
     try {
-      content = split_pem(read_text(file, ""));
-    } catch (const tls_error&) {
+      content = split_pem(read_small_file(file, max_pem_mib));
+    } catch (const std::runtime_error&) {
       continue;
     }
     for (const auto& block : content.blocks)
-      if (is_labeled_certificate(block) && seen.insert(block.bytes).second)
-        if (auto certificate = block.parse(d2i_X509_AUX))
+      if (block.label == PEM_STRING_X509 && seen.insert(block.bytes).second)
+        if (auto certificate = block.parse(d2i_X509))
           result.push_back(std::move(certificate));
   }
   ERR_clear_error();

@@ -1,6 +1,7 @@
 #include "actors/net/tls/pem.hpp"
 
 #include "actors/runtime/text/base64.hpp"
+#include "storage/fs/text_file.hpp"
 
 #include <algorithm>
 #include <openssl/err.h>
@@ -46,14 +47,11 @@ std::optional<pem_block> decode_block(std::string_view text, int line_number) {
 } // namespace
 
 pem_file split_pem(std::string_view text) {
-  constexpr std::string_view byte_order_mark = "\xEF\xBB\xBF";
   pem_file result;
   const char* begin = nullptr; // of the open block
   int begin_line = 0;
-  int end_line = 0;
   for (int number = 1; !text.empty(); ++number) {
-    if (number == end_line + 1 && text.starts_with(byte_order_mark))
-      text.remove_prefix(byte_order_mark.size());
+    text = without_byte_order_mark(text); // Joined files may have one each.
     const bool is_cut_marker = !text.empty() && begin_marker.starts_with(text);
     const auto line = take_line(text);
     if (line.starts_with(begin_marker) || (is_cut_marker && begin == nullptr)) {
@@ -69,7 +67,6 @@ pem_file split_pem(std::string_view text) {
       else
         result.damaged_lines.push_back(begin != nullptr ? begin_line : number);
       begin = nullptr;
-      end_line = number;
     } else if (begin == nullptr && line.find(end_marker) != std::string_view::npos) {
       result.damaged_lines.push_back(number); // indented, or all on one line
     }

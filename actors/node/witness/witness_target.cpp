@@ -3,7 +3,7 @@
 #include "actors/net/port/url_parts.hpp"
 #include "actors/node/launch_error.hpp"
 #include "actors/runtime/text/utf8.hpp"
-#include "storage/fs/secret_file.hpp"
+#include "storage/fs/text_file.hpp"
 
 #include <algorithm>
 #include <boost/algorithm/string/replace.hpp>
@@ -36,7 +36,7 @@ std::string witness_key_of(const std::string& url) {
 } // namespace
 
 std::string read_witness_password(const std::string& path) try {
-  auto password = read_password_file(path);
+  auto password = parse_password(read_small_file(path));
   require_setting(is_utf8(password), "the first line is not UTF-8");
   return password;
 } catch (const std::runtime_error& failure) {

@@ -1,28 +1,21 @@
 #include "actors/sim/core/script_text.hpp"
 
+#include "storage/fs/text_file.hpp"
+
+#include <boost/algorithm/string/replace.hpp>
 #include <fmt/format.h>
+#include <stdexcept>
 #include <string>
 
 namespace troupe::sim {
 
 namespace {
 
-/// Drops a byte order mark, and makes line ends and the no-break spaces of pasted text plain.
-std::string normalize_script(std::string_view text) {
-  if (text.find('\0') != std::string_view::npos)
-    throw fault_text_error{"the fault script is not UTF-8 text; save it as UTF-8"};
-  if (text.starts_with("\xef\xbb\xbf"))
-    text.remove_prefix(3);
-  std::string result;
-  for (; !text.empty(); text.remove_prefix(1)) {
-    if (text.starts_with("\xc2\xa0")) {
-      text.remove_prefix(1);
-      result += ' ';
-    } else if (!text.starts_with("\r\n")) {
-      result += text.front() == '\r' ? '\n' : text.front();
-    }
-  }
-  return result;
+/// Also replaces the no-break spaces of pasted text.
+std::string normalize_script(std::string_view text) try {
+  return boost::algorithm::replace_all_copy(decode_text(text), "\xc2\xa0", " ");
+} catch (const std::range_error& error) {
+  throw fault_text_error{error.what()};
 }
 
 } // namespace

@@ -3,7 +3,7 @@
 #include "apps/troupe/flags/flag_field.hpp"
 #include "apps/troupe/flags/relay_flags.hpp"
 #include "apps/troupe/options/checks.hpp"
-#include "storage/fs/secret_file.hpp"
+#include "storage/fs/text_file.hpp"
 
 #include <algorithm>
 #include <filesystem>
@@ -55,11 +55,10 @@ server_options check_as_server(const settings& given) {
   return check(server);
 }
 
-/// Returns the first line, without a UTF-8 byte order mark and without the line ending.
 std::string read_password(const std::string& path) {
   const auto subject = "--password-file " + path + ": ";
   try {
-    return read_password_file(path);
+    return parse_password(read_small_file(path));
   } catch (const std::range_error& failure) {
     // A secret may be mounted before it has its content.
     if (std::error_code error; std::filesystem::file_size(path, error) != 0)

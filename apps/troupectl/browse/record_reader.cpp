@@ -2,6 +2,7 @@
 
 #include "actors/runtime/text/base64.hpp"
 #include "apps/troupectl/text/safe_text.hpp"
+#include "storage/fs/text_file.hpp"
 
 #include <streambuf>
 #include <utility>
@@ -14,9 +15,7 @@ constexpr std::size_t max_line_bytes = 256 << 20;
 
 /// Returns `line` without a byte order mark and without blanks at its ends.
 std::string_view record_text(std::string_view line) {
-  constexpr std::string_view byte_order_mark = "\xef\xbb\xbf";
-  if (line.starts_with(byte_order_mark))
-    line.remove_prefix(byte_order_mark.size());
+  line = without_byte_order_mark(line);
   const auto first = line.find_first_not_of(" \t");
   if (first == line.npos)
     return {};
@@ -27,8 +26,7 @@ std::string_view record_text(std::string_view line) {
 void refuse_other_formats(std::string_view start) {
   if (start.starts_with("\x1f\x8b"))
     throw bad_line("the input is compressed with gzip; decompress it with zcat");
-  if (start.starts_with("\xff\xfe") || start.starts_with("\xfe\xff")
-      || start.substr(0, 2).find('\0') != start.npos)
+  if (is_wide_or_binary(start.substr(0, 2)))
     throw bad_line("the input is UTF-16 or UTF-32, not UTF-8; convert it, for example with "
                    "iconv -f UTF-16 -t UTF-8");
   if (start.starts_with('['))

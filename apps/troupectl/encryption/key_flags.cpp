@@ -3,14 +3,13 @@
 #include "apps/troupectl/command_line/exit.hpp"
 #include "apps/troupectl/encryption/age_header.hpp"
 #include "apps/troupectl/text/go_text.hpp"
-#include "storage/fs/secret_file.hpp"
+#include "storage/fs/text_file.hpp"
 
 #include <algorithm>
-#include <cerrno>
 #include <fmt/format.h>
 #include <functional>
 #include <sstream>
-#include <system_error>
+#include <stdexcept>
 
 namespace troupe::ctl {
 
@@ -36,26 +35,16 @@ std::vector<std::string> key_arguments(const flag_values& flags, const flag& whi
   return values;
 }
 
-/// Returns the text in ASCII with \n, also if an editor or PowerShell saved it otherwise.
 std::string read_key_file(const flag& which, const std::string& path) {
-  std::string text;
   try {
-    text = read_secret_file(path);
-  } catch (const std::range_error&) {
-    refuse_keys(which, go::quote(path) + " is too large for a key file");
-  } catch (const std::system_error& error) {
-    refuse_keys(which, fmt::format("cannot read {}: {}", go::quote(path), error.code().message()));
+    const auto bytes = read_small_file(path);
+    if (!age::is_age_file(bytes) && !bytes.starts_with(age::armor_line))
+      return decode_text(bytes);
+  } catch (const std::runtime_error& error) {
+    refuse_keys(which, fmt::format("cannot read {}: {}", go::quote(path), error.what()));
   }
-  if (age::is_age_file(text) || text.starts_with(age::armor_line))
-    refuse_keys(which, fmt::format("{} is encrypted; use --{}=<(age --decrypt FILE)",
-                                   go::quote(path), which.name));
-  std::erase(text, '\0');
-  for (const std::string_view byte_order_mark : {"\xef\xbb\xbf", "\xff\xfe", "\xfe\xff"})
-    if (text.starts_with(byte_order_mark))
-      text.erase(0, byte_order_mark.size());
-  if (text.find('\n') == std::string::npos)
-    std::ranges::replace(text, '\r', '\n');
-  return text;
+  refuse_keys(which, fmt::format("{} is encrypted; use --{}=<(age --decrypt FILE)", go::quote(path),
+                                 which.name));
 }
 
 /// Calls `add` with each line that is neither empty nor a comment.
@@ -67,8 +56,8 @@ void for_each_key(const flag& which, const std::string& path,
   for (std::string line; std::getline(lines, line);) {
     ++number;
     line.erase(std::min(line.find('#'), line.size()));
-    line.erase(line.find_last_not_of(" \t\r") + 1);
-    line.erase(0, line.find_first_not_of(" \t\r"));
+    line.erase(line.find_last_not_of(" \t") + 1);
+    line.erase(0, line.find_first_not_of(" \t"));
     if (line.empty())
       continue;
     try {

@@ -4,7 +4,7 @@
 #include "apps/troupectl/target/backup_target.hpp"
 #include "apps/troupectl/target/s3_credentials_file.hpp"
 #include "apps/troupectl/text/safe_text.hpp"
-#include "storage/fs/secret_file.hpp"
+#include "storage/fs/text_file.hpp"
 
 #include <algorithm>
 #include <boost/algorithm/string/trim.hpp>
@@ -55,13 +55,13 @@ bool s3_account::reject(const s3_credentials& used) {
 }
 
 void s3_account::read_file() try {
-  current_ = parse_credentials_file(read_secret_file(identity_.file), identity_.profile);
+  current_ = parse_credentials_file(read_text_file(identity_.file), identity_.profile);
 } catch (const std::runtime_error& error) {
   throw target_error("cannot use the credentials file " + identity_.file + ": " + error.what());
 }
 
 void s3_account::assume_role(s3_http& http) try {
-  const auto token = boost::algorithm::trim_copy(read_secret_file(identity_.token_file));
+  const auto token = boost::algorithm::trim_copy(read_text_file(identity_.token_file));
   std::map<std::string, std::string> parameters{{"Action", "AssumeRoleWithWebIdentity"},
                                                 {"RoleSessionName", identity_.session_name},
                                                 {"Version", "2011-06-15"},
@@ -83,7 +83,7 @@ void s3_account::assume_role(s3_http& http) try {
 void s3_account::ask_container_agent(s3_http& http) try {
   const auto& file = identity_.container_token_file;
   const auto token =
-    file.empty() ? identity_.container_token : boost::algorithm::trim_copy(read_secret_file(file));
+    file.empty() ? identity_.container_token : boost::algorithm::trim_copy(read_text_file(file));
   if (!is_safe(token))
     throw std::runtime_error{"the token has a control character"};
   const auto response = http.send({.method = "GET",

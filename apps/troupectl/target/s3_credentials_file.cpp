@@ -2,7 +2,6 @@
 
 #include "apps/troupectl/text/safe_text.hpp"
 
-#include <algorithm>
 #include <boost/algorithm/string/case_conv.hpp>
 #include <boost/algorithm/string/trim.hpp>
 #include <fmt/format.h>
@@ -32,16 +31,12 @@ std::string without_ini_quotes(const std::string& value) {
 
 } // namespace
 
-s3_credentials parse_credentials_file(std::string text, const std::string& profile) {
-  // Without its zero bytes, the UTF-16 that PowerShell writes is ASCII.
-  std::erase(text, '\0');
-  std::ranges::replace(text, '\r', '\n');
+s3_credentials parse_credentials_file(const std::string& text, const std::string& profile) {
   std::istringstream lines{text};
   std::optional<std::map<std::string, std::string>> values;
   bool in_profile = false;
   for (std::string line; std::getline(lines, line);) {
-    // Removes a byte order mark.
-    line = without_ini_comment(line.erase(0, line.find_first_not_of("\xef\xbb\xbf\xff\xfe")));
+    line = without_ini_comment(line);
     if (line.starts_with('[')) {
       const auto name = trim_copy(line.substr(1, line.find(']') - 1));
       in_profile = name == profile || name == "profile " + profile;

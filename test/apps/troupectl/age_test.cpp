@@ -101,12 +101,9 @@ TEST_F(age_files, reject_dropped_swapped_and_appended_chunks) {
 TEST_F(age_files, key_files_may_come_from_windows) {
   const auto text = read("key");
   std::string crlf = "\xef\xbb\xbf";
-  std::string utf16 = "\xff\xfe";
-  for (const char each : text) {
+  for (const char each : text)
     crlf += each == '\n' ? " \r\n" : std::string{each};
-    utf16 += {each, '\0'};
-  }
-  for (const auto& variant : {crlf, utf16, text.substr(0, text.size() - 1)})
+  for (const auto& variant : {crlf, text.substr(0, text.size() - 1)})
     EXPECT_EQ(keys_of({"--identity", write("variant", variant)}).identities.at(0).as_recipient,
               keys.recipients.at(0));
   const auto key = to_string(keys.recipients.at(0));
@@ -147,8 +144,9 @@ TEST_F(age_files, bad_keys_are_refused_without_printing_a_private_one) {
          {"--identity", path("public"), "this is a public key"},
          {"--identity", write("short", secret.substr(0, 70)), "incomplete"},
          {"--identity", write("locked", encrypted(secret)), "age --decrypt"},
+         {"--identity", write("wide", {"\xff\xfe#\0", 4}), "save it as UTF-8"},
          {"--identity", directory.path(), "Is a directory"},
-         {"--identity", "/dev/zero", "too large"}}) {
+         {"--identity", "/dev/zero", "larger than 1 MiB"}}) {
     const auto error = error_of({name + "=" + value});
     EXPECT_NE(error.find(problem), std::string::npos) << error;
     EXPECT_EQ(error.find(secret.substr(20, 20)), std::string::npos) << error;

@@ -1,5 +1,6 @@
 #include "apps/troupectl/command_line/exit.hpp"
 #include "apps/troupectl/target/s3_credentials_file.hpp"
+#include "storage/fs/text_file.hpp"
 
 #include <gtest/gtest.h>
 #include <map>
@@ -62,15 +63,13 @@ TEST(s3_variables_test, refuses_unknown_and_contradictory_values) {
 
 TEST(s3_credentials_file_test, reads_a_profile_as_editors_and_tools_write_it) {
   const std::string plain = "[p]\naws_access_key_id = a\naws_secret_access_key = s/+=#\n";
-  std::string utf16 = "\xff\xfe";
-  for (const char c : plain)
-    utf16 += {c, '\0'};
   for (const auto& text :
-       {plain, utf16, "\xef\xbb\xbf" + plain + "[other]\naws_session_token = t",
+       {plain, "\xef\xbb\xbf" + plain + "\xef\xbb\xbf[other]\naws_session_token = t",
         "[p]\naws_access_key_id = old\naws_session_token = old\n" + plain,
         std::string{"; note\r\n[profile p] # note\r\n  AWS_ACCESS_KEY_ID: 'a' ; note\r\n"
                     "aws_secret_access_key=\"s/+=#\"\r\n#aws_session_token=t"}})
-    EXPECT_EQ(parse_credentials_file(text, "p"), (s3_credentials{"a", "s/+=#"})) << text;
+    EXPECT_EQ(parse_credentials_file(decode_text(text), "p"), (s3_credentials{"a", "s/+=#"}))
+      << text;
 }
 
 TEST(s3_credentials_file_test, refuses_a_profile_without_usable_keys) {
