@@ -4,18 +4,17 @@
 #include "apps/troupe/flags/deprecated_flags.hpp"
 #include "apps/troupe/flags/security_keys.hpp"
 #include "apps/troupe/options/yaml_document.hpp"
+#include "storage/fs/text_file.hpp"
 
 #include <algorithm>
 #include <array>
 #include <boost/algorithm/string/case_conv.hpp>
 #include <boost/algorithm/string/join.hpp>
 #include <boost/algorithm/string/trim.hpp>
-#include <cerrno>
 #include <charconv>
 #include <cmath>
 #include <filesystem>
 #include <fmt/format.h>
-#include <fstream>
 #include <map>
 #include <ranges>
 #include <set>
@@ -425,14 +424,12 @@ private:
   std::size_t searches_ = 0;
 };
 
-/// Reads at most one byte more than `parse_yaml` takes.
-std::string file_content(const std::string& path) {
-  std::string content(max_yaml_bytes + 1, '\0');
-  std::ifstream file{path, std::ios::binary};
-  if (!file.read(content.data(), std::ssize(content)) && !file.eof())
-    throw option_error::transient("open " + path + ": " + std::generic_category().message(errno));
-  content.resize(static_cast<std::size_t>(file.gcount()));
-  return content;
+std::string file_content(const std::string& path) try {
+  return read_small_file(path);
+} catch (const std::range_error& error) {
+  throw yaml_error(0, error.what());
+} catch (const std::system_error& error) {
+  throw option_error::transient("open " + path + ": " + error.what());
 }
 
 } // namespace

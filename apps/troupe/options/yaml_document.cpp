@@ -1,10 +1,6 @@
 #include "apps/troupe/options/yaml_document.hpp"
 
-#include "actors/runtime/text/utf8.hpp"
-
 #include <algorithm>
-#include <boost/locale/utf.hpp>
-#include <iterator>
 #include <map>
 #include <new>
 #include <utility>
@@ -20,122 +16,11 @@ std::string string_of(const yaml_char_t* text) {
   return text == nullptr ? "" : reinterpret_cast<const char*>(text);
 }
 
-/// Removes the first line from `text` and returns it. Lines end in LF, CRLF or CR.
-std::string_view take_line(std::string_view& text) {
-  const auto line = text.substr(0, text.find_first_of("\r\n"));
-  text.remove_prefix(line.size());
-  text.remove_prefix(text.starts_with("\r\n") ? 2 : std::min<std::size_t>(1, text.size()));
-  return line;
-}
-
-std::size_t line_at(std::string_view text, std::size_t offset) {
-  std::size_t line = 0;
-  for (auto rest = text.substr(0, offset + 1); !rest.empty(); take_line(rest))
-    ++line;
-  return line;
-}
-
-/// Converts UTF-16 or UTF-32, in code units of type `Unit`, to UTF-8.
-template <class Unit>
-std::string wide_to_utf8(std::string_view text, bool is_big_endian) {
-  std::vector<Unit> units(text.size() / sizeof(Unit));
-  for (std::size_t i = 0; i < units.size() * sizeof(Unit); ++i) {
-    const auto place = is_big_endian ? sizeof(Unit) - 1 - (i % sizeof(Unit)) : i % sizeof(Unit);
-    units[i / sizeof(Unit)] |=
-      static_cast<Unit>(std::uint32_t{static_cast<unsigned char>(text[i])} << (8 * place));
-  }
-  std::string result;
-  for (auto next = units.begin(); next != units.end();) {
-    const auto code = boost::locale::utf::utf_traits<Unit>::decode(next, units.end());
-    if (!boost::locale::utf::is_valid_codepoint(code) || text.size() % sizeof(Unit) != 0)
-      throw yaml_error(0, "the file is binary, or broken UTF-16 or UTF-32; save it as UTF-8 text");
-    append_utf8(result, code);
-  }
-  return result;
-}
-
-/// Detects the encoding by the byte order mark, or by the zeros in an ASCII first character.
-std::string to_utf8(std::string_view text) {
-  using namespace std::string_view_literals;
-  if (text.size() < 4)
-    return std::string{text};
-  if (text.starts_with("\0\0"sv) || text.substr(2, 2) == "\0\0"sv)
-    return wide_to_utf8<char32_t>(text, text[0] == '\0');
-  if (text.starts_with("\xfe\xff") || text[0] == '\0')
-    return wide_to_utf8<char16_t>(text, true);
-  if (text.starts_with("\xff\xfe") || text[1] == '\0')
-    return wide_to_utf8<char16_t>(text, false);
-  return std::string{text};
-}
-
-/// A byte that libyaml would refuse passes through it as this private-use code point plus the byte.
-constexpr std::uint32_t first_masked_byte = 0x10ff00;
-
-/// Masks control characters other than NUL, and bytes that are not UTF-8, such as Latin-1 text.
-std::string mask_bytes(std::string_view text) {
-  std::string result;
-  while (!text.empty()) {
-    const auto [code, length, valid] = first_character(text);
-    const bool is_kept =
-      valid
-      && (code == 0 || code == '\t' || code == '\n' || code == '\r' || code == 0x85
-          || (code >= ' ' && code <= '~') || (code >= 0xa0 && code < 0xfffe)
-          || (code > 0xffff && code < first_masked_byte));
-    if (is_kept)
-      result += text.substr(0, length);
-    else
-      append_utf8(result, first_masked_byte + static_cast<unsigned char>(text[0]));
-    text.remove_prefix(is_kept ? length : 1);
-  }
-  return result;
-}
-
-/// The inverse of `mask_bytes`.
-std::string unmask_bytes(std::string_view text) {
-  std::string result;
-  while (!text.empty()) {
-    const auto next = first_character(text);
-    if (next.code >= first_masked_byte)
-      result += static_cast<char>(next.code - first_masked_byte);
-    else
-      result += text.substr(0, next.length);
-    text.remove_prefix(next.length);
-  }
-  return result;
-}
-
-/// Replaces the tabs that indent a comment or an empty line, which libyaml refuses, with spaces.
-std::string untab_comments(std::string text) {
-  for (std::string_view rest = text; !rest.empty();) {
-    const auto start = text.end() - std::ssize(rest);
-    const auto line = take_line(rest);
-    const auto indent = line.substr(0, line.find_first_not_of(" \t"));
-    if (indent.size() == line.size() || line[indent.size()] == '#')
-      std::fill_n(start, indent.size(), ' ');
-  }
-  return text;
-}
-
-/// Returns the likely cause of a syntax error at `line`, or an empty text. The parser may notice a
-/// mistake only a few lines after it.
-std::string syntax_hint(std::string_view text, std::size_t line) {
-  constexpr std::pair<std::string_view, std::string_view> hints[] = {
-    {"```", "a Markdown code fence; remove it"},
-    {"\xc2\xa0", "a no-break space; replace it with a space"},
-    {"\\ud8", "a surrogate pair; write the character itself"},
-    {"\\uD8", "a surrogate pair; write the character itself"},
-    {" // ", "a // comment; comments start with #"},
-    {"\t", "a tab; indent with spaces"}};
-  constexpr std::size_t lines_back = 2;
-  std::string result;
-  for (std::size_t i = 1; i <= line; ++i) {
-    const auto current = " " + std::string{take_line(text)};
-    for (const auto& [mark, hint] : hints)
-      if (i + (mark == "\t" ? 0 : lines_back) >= line && result.empty()
-          && current.find(mark) != current.npos)
-        result = "; line " + std::to_string(i) + " has " + std::string{hint};
-  }
-  return result;
+/// Returns the number of the line that follows `text`. Lines end in LF, CRLF or CR.
+std::size_t line_after(std::string_view text) {
+  return 1
+         + static_cast<std::size_t>(
+           std::max(std::ranges::count(text, '\n'), std::ranges::count(text, '\r')));
 }
 
 /// Builds nodes from the events of libyaml, of which etcd's parser is a port. The limits are
@@ -193,13 +78,16 @@ private:
   [[noreturn]] void fail() const {
     std::string problem = parser_.problem != nullptr ? parser_.problem : "out of memory";
     if (parser_.error == YAML_READER_ERROR)
-      throw yaml_error(line_at(text_, parser_.problem_offset),
+      throw yaml_error(line_after(text_.substr(0, parser_.problem_offset)),
                        problem + "; save the file as UTF-8 text");
-    const auto at = parser_.problem_mark.line + 1;
+    problem += " at column " + std::to_string(parser_.problem_mark.column + 1);
+    // The scanner stops at the character that it refuses, and a tab is invisible.
+    if (parser_.error == YAML_SCANNER_ERROR && *parser_.buffer.pointer == '\t')
+      problem += " (a tab; indent with spaces)";
     if (parser_.context != nullptr)
       problem += " " + std::string{parser_.context} + " from line "
                  + std::to_string(parser_.context_mark.line + 1);
-    throw yaml_error(at, "invalid YAML: " + problem + syntax_hint(text_, at));
+    throw yaml_error(parser_.problem_mark.line + 1, "invalid YAML: " + problem);
   }
 
   /// As in etcd, even a syntax error after the first document is ignored.
@@ -240,7 +128,7 @@ private:
     const auto tag = string_of(scalar.tag);
     if (tag == "tag:yaml.org,2002:binary")
       throw yaml_error(line(), "!!binary values are not supported; write the value as text");
-    node.text = unmask_bytes({reinterpret_cast<const char*>(scalar.value), scalar.length});
+    node.text.assign(reinterpret_cast<const char*>(scalar.value), scalar.length);
     count({.nodes = 0, .bytes = node.text.size() + tag.size()});
     node.is_block =
       scalar.style == YAML_LITERAL_SCALAR_STYLE || scalar.style == YAML_FOLDED_SCALAR_STYLE;
@@ -292,11 +180,7 @@ private:
 } // namespace
 
 yaml_document parse_yaml(std::string_view text) {
-  if (text.size() > max_yaml_bytes)
-    throw yaml_error(0, "the file is larger than the limit of " + std::to_string(max_yaml_bytes)
-                          + " bytes");
-  const auto prepared = untab_comments(mask_bytes(to_utf8(text)));
-  return yaml_reader{prepared}.read();
+  return yaml_reader{text}.read();
 }
 
 } // namespace troupe::options

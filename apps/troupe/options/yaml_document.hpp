@@ -47,8 +47,7 @@ public:
   std::size_t line;
 };
 
-/// Parses YAML 1.1 or JSON, in UTF-8, UTF-16 or UTF-32. Bytes that are not UTF-8, such as Latin-1
-/// text, stay as they are. @throws yaml_error
+/// Parses YAML 1.1 or JSON, in UTF-8, or in UTF-16 with a byte order mark. @throws yaml_error
 yaml_document parse_yaml(std::string_view text);
 
 } // namespace troupe::options

@@ -207,24 +207,18 @@ TEST_F(config_forms, reads_any_line_ends_and_byte_order_marks) {
   EXPECT_THAT(load("name: a\r\rpre-vote: b\r").error, HasSubstr("line 3: invalid value"));
 }
 
-TEST_F(config_forms, reads_utf16_and_utf32_without_a_byte_order_mark) {
+TEST_F(config_forms, names_the_encoding_that_it_needs) {
+  const auto at_line = [](const std::string& line) {
+    return testing::AllOf(HasSubstr("configuration file, line " + line + ": "),
+                          HasSubstr("save the file as UTF-8"));
+  };
   for (const bool is_big_endian : {false, true}) {
-    EXPECT_EQ(node_of(widen_text("name: a", 2, is_big_endian)).name, "a");
-    EXPECT_EQ(node_of(widen_text("name: a", 4, is_big_endian)).name, "a");
+    EXPECT_THAT(load(widen_text("name: a", 2, is_big_endian)).error, at_line("1"));
+    EXPECT_THAT(load(widen_text("name: a", 4, is_big_endian)).error, at_line("1"));
   }
-  EXPECT_EQ(node_of(std::string{"\xff\xfe\0\0", 4} + widen_text("name: a", 4, false)).name, "a");
-}
-
-TEST_F(config_forms, keeps_bytes_that_are_not_utf8) {
-  EXPECT_EQ(node_of("# caf\xe9 \x1b \xc2\x96\r\nname: a\r\n#\xe9").name, "a");
-  for (const std::string name : {"caf\xe9", "\xe9t\xc3\xa9", "\xf4\x8f\xbd\x81"}) {
-    EXPECT_EQ(node_of("name: " + name + "\n").name, name);
-    EXPECT_EQ(node_of("name: \"" + name + "\"\n").name, name);
-  }
-}
-
-TEST_F(config_forms, accepts_tabs_before_comments_and_on_empty_lines) {
-  EXPECT_EQ(node_of("\t# member\n\t\nname: \"a\"\n \t\r\n\t").name, "a");
+  for (const std::string start : {"\nname: a\n", "\r\nname: a\r\n", "\rname: a\r"})
+    EXPECT_THAT(load(start + "# caf\xe9 au lait").error, at_line("3"));
+  EXPECT_THAT(load(std::string{"name: a\r\n# \0", 12}).error, at_line("2"));
 }
 
 TEST_F(config_forms, does_not_show_a_password_that_looks_like_an_alias) {
@@ -233,16 +227,12 @@ TEST_F(config_forms, does_not_show_a_password_that_looks_like_an_alias) {
 }
 
 TEST_F(config_forms, names_the_cause_of_an_unreadable_file) {
-  EXPECT_THAT(load(widen_text("name: a", 2, false) + "x").error, HasSubstr("broken UTF-16"));
-  EXPECT_THAT(load(std::string{"name: a\r\n# \0", 12}).error,
-              testing::AllOf(HasSubstr("line 2: "), HasSubstr("save the file as UTF-8")));
   EXPECT_THAT(load("socket-options:\n\treuse-port: true\n").error,
-              testing::AllOf(HasSubstr("line 2: "), HasSubstr("line 2 has a tab")));
-  EXPECT_THAT(load("```yaml\nname: a\n```\n").error, HasSubstr("line 1 has a Markdown code fence"));
-  EXPECT_THAT(load("name:\xc2\xa0m\ndata-dir: d\n").error,
-              HasSubstr("line 1 has a no-break space"));
-  EXPECT_THAT(load(R"({"name": "\ud83d\ude00"})").error, HasSubstr("has a surrogate pair"));
-  EXPECT_THAT(load("// member 1\n{\n\"name\": \"a\"}").error, HasSubstr("line 1 has a // comment"));
+              testing::AllOf(HasSubstr("line 2: "), HasSubstr("a tab; indent with spaces")));
+  EXPECT_THAT(
+    load("```yaml\nname: a\n```\n").error,
+    HasSubstr(
+      "line 1: invalid YAML: found character that cannot start any token at column 1 while"));
   EXPECT_THAT(load(R"(data-dir: "d\0")").error, HasSubstr("contains a NUL"));
   EXPECT_THAT(ignored_in("{discovery-password:secret}"),
               ElementsAre("expected a colon and a space after \"discovery-password\""));
@@ -385,8 +375,8 @@ TEST_F(config_forms, counts_the_errors_beyond_a_hundred) {
 TEST_F(config_forms, limits_the_size_of_the_file) {
   const auto largest = "name: a\n#" + std::string(max_yaml_bytes - 9, 'x');
   EXPECT_EQ(load(largest).error, "");
-  EXPECT_THAT(load(largest + "x").error, HasSubstr("larger than the limit of 1048576 bytes"));
-  EXPECT_THAT(read({"--config-file=/dev/zero"}).error, HasSubstr("larger than the limit"));
+  EXPECT_THAT(load(largest + "x").error, HasSubstr("larger than 1 MiB"));
+  EXPECT_THAT(read({"--config-file=/dev/zero"}).error, HasSubstr("larger than 1 MiB"));
 }
 
 TEST_F(config_forms, limits_alias_expansion_and_nesting) {
