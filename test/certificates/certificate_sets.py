@@ -7,7 +7,7 @@ A verdict is the string of the places that accept the set:
 
 import re
 from collections.abc import Callable
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 
 import x509_writer as x509
 from x509_writer import (
@@ -28,9 +28,8 @@ class Set:
     chain: list[Certificate]
     trusted: list[Certificate] | None = None  # by default, the issuer of the chain's last certificate
     # The differences from etcd. docs/start/compatibility.md lists them.
-    kept: str = ""  # places where Troupe accepts more, because b4b2afb did
+    extra: str = ""  # places where Troupe accepts more
     lacking: str = ""  # places where Troupe accepts less
-    closed: str = ""  # places where b4b2afb allowed impersonation
     reason: str = ""  # part of Troupe's log line for a refusal
     host: str = "127.0.0.1"  # in URLs; DNS resolves it to 127.0.0.1
     hosts_file: str = ""
@@ -42,7 +41,7 @@ class Set:
 
     @property
     def troupe(self):
-        return "".join(each for each in ALL if each in self.etcd + self.kept and each not in self.lacking)
+        return "".join(each for each in ALL if each in self.etcd + self.extra and each not in self.lacking)
 
     @property
     def anchors(self):
@@ -96,13 +95,13 @@ def subjects():
     for kind in ("UTF8", "T61", "BMP"):
         yield Set(f"{kind} subject", ALL, [leaf(subject=subject("CN=Zoë", getattr(x509, kind)))])
     for kind in ("PRINTABLE", "UNIVERSAL"):
-        yield Set(f"{kind} subject a_b", NONE, [leaf(subject=subject("CN=a_b", getattr(x509, kind)))], kept=ALL)
-    yield Set("issuer in another case", NONE, [leaf(ca(subject=subject("CN=CA")))], [ROOT], kept=ALL)
-    yield Set("issuer of another type", NONE, [leaf(ca(subject=subject("CN=ca", x509.PRINTABLE)))], [ROOT], kept=ALL)
+        yield Set(f"{kind} subject a_b", NONE, [leaf(subject=subject("CN=a_b", getattr(x509, kind)))])
+    yield Set("issuer in another case", NONE, [leaf(ca(subject=subject("CN=CA")))], [ROOT])
+    yield Set("issuer of another type", NONE, [leaf(ca(subject=subject("CN=ca", x509.PRINTABLE)))], [ROOT])
     yield Set("serial 0", ALL, [leaf(serial=0)])
     yield Set("long serial", ALL, [leaf(serial=2**200)])
-    yield Set("negative serial", NONE, [leaf(serial=-5)], kept=ALL)
-    yield Set("negative serial outside the path", NONE, [leaf(), ca(name="other", serial=-5)], [ROOT], kept=ALL)
+    yield Set("negative serial", NONE, [leaf(serial=-5)])
+    yield Set("negative serial outside the path", NONE, [leaf(), ca(name="other", serial=-5)], [ROOT])
 
 
 def paths():
@@ -133,7 +132,7 @@ def paths():
     yield Set("mesh of untrusted CAs", NONE, [leaf(mesh[0]), *mesh], [ROOT])
     yield Set("150 CAs with one subject", ALL, [leaf()], [*(ca(owner=f"twin{i}") for i in range(150)), ROOT])
     yield Set("more CA names than fit in a handshake", "DT", [leaf(issuer_id=None)],
-              [*(ca(name=each * 9000) for each in "abcdefgh"), ROOT], kept="CP")
+              [*(ca(name=each * 9000) for each in "abcdefgh"), ROOT], extra="CP")
     for kind, pinned in {"leaf": leaf(), "self-signed leaf": leaf(None), "SHA-1 leaf": leaf(digest="SHA1")}.items():
         yield Set(f"trusted {kind}", ALL, [pinned], [pinned])
     yield Set("trusted expired leaf", NONE, [leaf(None, days=EXPIRED)])
@@ -143,7 +142,7 @@ def paths():
         tower.insert(0, ca(tower[0], f"level{level}"))
     yield Set("50 CAs below a repeated leaf", NONE, [leaf(tower[0]), *tower, *tower[-1:] * 25])
     yield Set("issued by a trusted leaf", NONE, [leaf(ca(basic=None))])
-    yield Set("CA by key usage only", NONE, [leaf(ca(basic=None, key_usage=SIGN_CERTIFICATES))], kept=ALL)
+    yield Set("CA by key usage only", NONE, [leaf(ca(basic=None, key_usage=SIGN_CERTIFICATES))], reason="invalid CA")
     yield Set("intermediate by key usage only", NONE, below(basic=None, key_usage=SIGN_CERTIFICATES))
     yield Set("version 1 CA", ALL, [leaf(ca(version=1))])
     yield Set("version 1 intermediate", NONE, below(version=1))
@@ -152,7 +151,7 @@ def paths():
     last = ca(basic=sequence(TRUE, integer(0)))
     yield Set("path length kept", ALL, [leaf(last)])
     yield Set("path length exceeded", NONE, below(last), reason="path length")
-    yield Set("path length and a rekeyed CA", NONE, below(last, "ca", owner="next"), kept=ALL)
+    yield Set("path length and a rekeyed CA", NONE, below(last, "ca", owner="next"))
     yield Set("path length on a leaf", ALL, [leaf(basic=sequence(integer(0)))])
     yield Set("leaf is a CA", ALL, [leaf(basic=sequence(TRUE))])
 
@@ -161,7 +160,6 @@ def dates():
     yield Set("expired", NONE, [leaf(days=EXPIRED)], reason="expired")
     yield Set("not yet valid", NONE, [leaf(days=FUTURE)], reason="not yet valid")
     yield Set("valid for 7,000 years", ALL, [leaf(days=(-2, 2_600_000), time_format="%Y%m%d%H%M%SZ")])
-    yield Set("time without seconds", ALL, [leaf(time_format="%y%m%d%H%MZ")])
     for verdict, days in ((ALL, (-2, 99)), (NONE, EXPIRED), (NONE, FUTURE)):
         yield Set(f"time with an offset, days {days}", verdict, [leaf(days=days, time_format="%y%m%d%H%M%S+0100")])
 
@@ -175,7 +173,7 @@ def algorithms():
     yield Set("P-224 CA", ALL, [leaf(ca(key_type="SECP224R1"))])
     yield Set("RSA512 CA", NONE, [leaf(ca(key_type="RSA512"))])
     for kind in ("Ed448", "SECP256K1", "BrainpoolP256R1"):
-        yield Set(f"{kind} CA", NONE, [leaf(ca(key_type=kind))], kept=ALL)
+        yield Set(f"{kind} CA", NONE, [leaf(ca(key_type=kind))], reason="unsupported public key")
     rsa = ca(key_type="RSA2048")
     for digest in ("SHA1", "MD5"):
         yield Set(f"{digest} leaf", NONE, [leaf(rsa, digest=digest)], reason="insecure signature")
@@ -184,30 +182,30 @@ def algorithms():
         chain = below(rsa, digest=digest)
         yield Set(f"trusted {digest} intermediate", ALL, chain, chain[1:])
     yield Set("unneeded SHA-1 cross-signature", ALL, [leaf(), ca(OTHER, digest="SHA1")], [ROOT])
-    yield Set("SHA224", NONE, [leaf(digest="SHA224")], kept=ALL)
+    yield Set("SHA224", NONE, [leaf(digest="SHA224")])
     yield Set("SHA512", ALL, [leaf(digest="SHA512")])
     yield Set("PSS", ALL, [leaf(rsa, pss_salt_bytes=32)])
-    yield Set("PSS with a long salt", NONE, [leaf(rsa, pss_salt_bytes=222)], kept=ALL)
+    yield Set("PSS with a long salt", NONE, [leaf(rsa, pss_salt_bytes=222)])
 
 
 def usages():
     for listed, verdict in {"server client": ALL, "any": ALL, "": ALL, "server": "DT", "client": "CP"}.items():
         yield Set(f"usage '{listed}'", verdict, [leaf(usage=usage(listed))], reason="lacks clientAuth")
         yield Set(f"intermediate's usage '{listed}'", verdict, below(usage=usage(listed)), reason="in the chain of")
-    yield Set("usage step-up", NONE, [leaf(usage=usage("step-up"))], kept="DT")
+    yield Set("usage step-up", NONE, [leaf(usage=usage("step-up"))])
     yield Set("key usage of a CA", ALL, [leaf(key_usage=Critical(SIGN_CERTIFICATES))])
     yield Set("RSA key only to encipher, TLS 1.2", ALL, [leaf(key_type="RSA2048", key_usage=ENCIPHER)], flags=TLS12)
     yield Set("Netscape type email", ALL, [leaf(netscape=bits(0x20))])
-    yield Set("critical Netscape type", NONE, [leaf(netscape=Critical(bits(0xC0)))], kept=ALL)
+    yield Set("critical Netscape type", NONE, [leaf(netscape=Critical(bits(0xC0)))])
     yield Set("unknown extension", ALL, [leaf(unknown=b"text")])
-    yield Set("repeated extension", NONE, [leaf(unknown=x509.NULL, unknown_again=x509.NULL)], kept=ALL)
+    yield Set("repeated extension", NONE, [leaf(unknown=x509.NULL, unknown_again=x509.NULL)])
     yield Set("unknown critical extension", NONE, [leaf(unknown=Critical(x509.NULL))], reason="critical")
     yield Set("unknown critical extension of a CA", NONE, [leaf(ca(unknown=Critical(x509.NULL)))])
     yield Set("address blocks", ALL, [leaf(address_blocks=sequence(sequence(der(4, b"\0\1"), sequence(bits(10)))))])
     policy = sequence(sequence(oid("2.999.2")))
     demanding = ca(ROOT, "middle", policies=policy, policy_constraints=Critical(sequence(integer(0, 0x80))))
     yield Set("required policy", ALL, [leaf(demanding, policies=policy), demanding])
-    yield Set("required policy is missing", NONE, [leaf(demanding), demanding], kept=ALL)
+    yield Set("required policy is missing", NONE, [leaf(demanding), demanding])
 
 
 def name_constraints():
@@ -221,32 +219,31 @@ def name_constraints():
     yield under("DNS:acorp.test", NONE, "DNS:corp.test")
     yield under("DNS:a.test", NONE, excluded="DNS:")
     yield under("DNS:a.db.corp.test", NONE, "DNS:corp.test", "DNS:db.corp.test")
-    yield under("DNS:*.corp.test", NONE, excluded="DNS:db.corp.test", closed=ALL)
-    yield under("DNS:db.corp.test.", NONE, excluded="DNS:db.corp.test", closed=ALL)
-    yield under("DNS:a.test.", NONE, excluded="DNS:db.corp.test", kept=ALL)
+    yield under("DNS:*.corp.test", NONE, excluded="DNS:db.corp.test")
+    yield under("DNS:db.corp.test.", NONE, excluded="DNS:db.corp.test")
+    yield under("DNS:a.test.", NONE, excluded="DNS:db.corp.test")
     yield under("IP:127.9.9.9", ALL, "IP:127.0.0.0/255.0.0.0")
     yield under("IP:::1", NONE, "IP:127.0.0.0/255.0.0.0")
     yield under("IP:10.1.1.1", NONE, excluded="IP:10.0.0.0/255.0.0.0")
-    yield under("IP:::ffff:10.1.1.1", ALL, excluded="IP:10.0.0.0/255.0.0.0", lacking=ALL, closed=ALL)
-    yield under("IP:127.1.0.1", NONE, "IP:127.0.0.1/255.0.0.255", kept=ALL)
+    yield under("IP:::ffff:10.1.1.1", ALL, excluded="IP:10.0.0.0/255.0.0.0", lacking=ALL)
+    yield under("IP:127.1.0.1", NONE, "IP:127.0.0.1/255.0.0.255")
     yield under("email:a@mail.corp.test", ALL, "email:corp.test")
     yield under("email:a@CORP.test", ALL, "email:a@corp.test")
     yield under("email:b@corp.test", NONE, "email:a@corp.test")
-    yield under("email:a@mail.corp.test", NONE, excluded="email:corp.test", kept=ALL)
+    yield under("email:a@mail.corp.test", NONE, excluded="email:corp.test")
     yield under("URI:spiffe://u@a.corp.test:1/ns:a", ALL, "URI:corp.test")
     yield under("URI:spiffe://other.test/corp.test", NONE, "URI:corp.test")
-    yield under("URI:urn:uuid:1", NONE, "DNS:corp.test", kept=ALL)
+    yield under("URI:urn:uuid:1", NONE, "DNS:corp.test")
     yield under("dir:O=other", ALL, "dir:O=corp")
     directory = ca(constraints=Critical(constraints("dir:O=corp")))
-    yield Set("critical subject constraint, kept", NONE, [leaf(directory, subject=subject("O=corp/CN=a"))], kept=ALL)
+    yield Set("critical subject constraint, kept", NONE, [leaf(directory, subject=subject("O=corp/CN=a"))])
     yield Set("critical subject constraint, broken", NONE, [leaf(directory)])
     corp = ca(constraints=Critical(constraints("DNS:corp.test email:corp.test")))
     yield Set("constraints and a user's name", ALL, [leaf(corp, "jane.doe")])
     yield Set("constraints and the subject's email", ALL, [leaf(corp, subject=subject("email=a@b.test", x509.IA5))])
     yield Set("constraints and an intermediate's name", NONE, below(corp, names=names("DNS:other.test")))
-    for name, host, differences in (("a.corp.test", "a.corp.test", {"kept": "DT"}), (HOST, HOST, {}),
-                                    ("store", "store", {"closed": "DT"}), ("*.etcd.test", HOST, {"closed": "DT"})):
-        yield Set(f"constraints and the host CN={name}", "CP", [leaf(corp, name, names=None)], host=host, **differences)
+    for name, host in (("a.corp.test", "a.corp.test"), (HOST, HOST), ("store", "store"), ("*.etcd.test", HOST)):
+        yield Set(f"constraints and the host CN={name}", "CP", [leaf(corp, name, names=None)], host=host)
 
 
 def host_names():
@@ -256,7 +253,7 @@ def host_names():
 
     yield named("DNS:A.ETCD.test", HOST, ALL)
     yield named(f"DNS:{HOST}", f"{HOST}.", ALL)
-    yield named(f"DNS:{HOST}.", HOST, "CP", kept="T")
+    yield named(f"DNS:{HOST}.", HOST, "CP")
     yield named("DNS:*.etcd", "a.etcd", ALL)
     yield named("DNS:*.my_net.test", "etcd_1.my_net.test", ALL)
     yield named("DNS:*.etcd.test", f"b.{HOST}", "CP")
@@ -264,16 +261,16 @@ def host_names():
     yield named("DNS:a*.etcd.test", "ab.etcd.test", "C")
     yield named("DNS:a.*.test", HOST, "C")
     yield named("DNS:*", "store", "C")
-    yield named(f"DNS:{HOST}\0.other.test", HOST, "C", closed="P")
-    yield named(f"URI:{HOST}", HOST, "CP", closed="T")
+    yield named(f"DNS:{HOST}\0.other.test", HOST, "C")
+    yield named(f"URI:{HOST}", HOST, "CP")
     yield named("IP:127.0.0.1", HOST, "CP")
     yield named("IP:127.0.0.2", "127.0.0.1", "C")
     yield named("IP:::ffff:127.0.0.1", "127.0.0.1", ALL)
-    yield named("DNS:127.0.0.1", "127.0.0.1", "CP", kept="T")
+    yield named("DNS:127.0.0.1", "127.0.0.1", "CP")
     yield named("DNS: IP:127.0.0.1", "127.0.0.1", ALL)
-    yield named("DNS:zoë.test IP:127.0.0.1", "127.0.0.1", NONE, kept=ALL)
-    yield Set("host as CN", "CP", [leaf(name=HOST, names=None)], host=HOST, kept="DT")
-    yield Set("host as CN beside an address", "CP", [leaf(name=HOST)], host=HOST, kept="D")
+    yield named("DNS:zoë.test IP:127.0.0.1", "127.0.0.1", NONE)
+    yield Set("host as CN", "CP", [leaf(name=HOST, names=None)], host=HOST)
+    yield Set("host as CN beside an address", "CP", [leaf(name=HOST)], host=HOST)
     yield Set("host as CN beside a name", "C", [leaf(name=HOST, names=names("DNS:other.test"))], host=HOST)
     yield Set("address as CN", "CP", [leaf(name="127.0.0.1", names=None)])
     wildcard = [leaf(names=names("DNS:*.etcd.test"))]
@@ -284,11 +281,10 @@ def host_names():
     yield Set("wildcard and several PTR records", ALL, wildcard, host=HOST, reverse_names=(*"abcdef", HOST, "g"))
     yield Set("/etc/hosts hides PTR records", "CDT", wildcard, host=HOST, hosts_file="127.0.0.1 a",
               reverse_names=(HOST,))
-    for name, allowed, verdict, kept in (("*.etcd", "a.etcd", ALL, ""), (HOST, f"{HOST}.", ALL, ""),
-                                         ("*.etcd.test", "*.etcd.test", ALL, ""), (HOST, "b.etcd.test", "T", ""),
-                                         (HOST, ".etcd.test", "T", "CPD")):
+    for name, allowed, verdict in (("*.etcd", "a.etcd", ALL), (HOST, f"{HOST}.", ALL), (HOST, ".etcd.test", "T"),
+                                   ("*.etcd.test", "*.etcd.test", ALL), (HOST, "b.etcd.test", "T")):
         yield Set(f"{name} for the allowed host {allowed}", verdict, [leaf(names=names(f"IP:127.0.0.1 DNS:{name}"))],
-                  kept=kept, flags=tuple(f"--{port}-cert-allowed-hostname={allowed}" for port in ("client", "peer")))
+                  flags=tuple(f"--{port}-cert-allowed-hostname={allowed}" for port in ("client", "peer")))
     for allowed, verdict in (("a", "CT"), ("b", ALL)):
         yield Set(f"two CNs, {allowed} allowed", verdict, [leaf(subject=subject("CN=a/CN=b"))],
                   flags=(f"--peer-cert-allowed-cn={allowed}",))
@@ -297,9 +293,8 @@ def host_names():
 def revocations():
     chain = below()
     yield Set("another certificate revoked", ALL, chain, crl=ROOT.crl(OTHER))
-    yield Set("serial of a presented anchor revoked", "DT", [leaf(issuer_id=None), ROOT], crl=ROOT.crl(ROOT), kept="CP")
-    yield Set("serial of a presented anchor revoked; stale key id", "DT",
-              [leaf(issuer_id=ROOT.identifier(serial=1)), ROOT], crl=ROOT.crl(ROOT), lacking="D")
+    yield Set("serial of a presented anchor revoked", "DT", [leaf(issuer_id=None), ROOT], crl=ROOT.crl(ROOT),
+              extra="CP")
     yield Set("revoked leaf", "DT", chain, crl=MIDDLE.crl(chain[0]), lacking="D", reason="revoked")
     yield Set("revoked intermediate", "DT", chain, crl=ROOT.crl(chain[1]), lacking="D", reason="revoked")
     yield Set("revoked intermediate beside its successor", "DT", [*chain, MIDDLE], crl=ROOT.crl(chain[1]), lacking="D")
@@ -326,17 +321,17 @@ def pem_forms():
     yield form("cut block first", ALL, lambda text: head + text)
     yield form("bad base64 first", ALL, lambda text: OTHER.pem.replace("MII", "M?I") + text)
     yield form("wrong END label first", ALL, lambda text: OTHER.pem.replace("END C", "END X") + text)
-    yield form("byte order mark", NONE, lambda text: "\ufeff" + text, kept=ALL)
-    yield form("CRCRLF", NONE, substitute("\n", "\r\r\n"), kept=ALL)
+    yield form("byte order mark", NONE, lambda text: "\ufeff" + text, extra=ALL)
+    yield form("CRCRLF", NONE, substitute("\n", "\r\r\n"), extra=ALL)
     for file in ("ca", "cert", "key"):
         yield form("indented", NONE, substitute("^", "  "), file)
         yield form("cut", NONE, lambda text: text[:150], file)
     yield form("blocks joined in one line", NONE, lambda text: OTHER.pem.rstrip() + text, "ca")
     yield form("any label", ALL, substitute("CERTIFICATE", "CA"), "ca")
     yield form("any label", NONE, substitute("CERTIFICATE", "CA"), "cert")
-    yield form("old label", NONE, substitute("CERTIFICATE", "X509 CERTIFICATE"), "cert", kept=ALL)
-    yield form("with the CA's key", NONE, lambda text: ROOT.key_pem() + text, "ca", kept=ALL)
-    yield form("malformed certificate last", NONE, lambda text: text + x509.pem("CERTIFICATE", b"a"), "ca", kept="T")
+    yield form("old label", NONE, substitute("CERTIFICATE", "X509 CERTIFICATE"), "cert", extra=ALL)
+    yield form("with the CA's key", NONE, lambda text: ROOT.key_pem() + text, "ca", extra=ALL)
+    yield form("malformed certificate last", NONE, lambda text: text + x509.pem("CERTIFICATE", b"a"), "ca", extra="T")
     sec1 = leaf().key_pem(PrivateFormat.TraditionalOpenSSL)
     yield form("with the key", ALL, lambda text: sec1 + text, "cert")
     yield form("SEC 1 labeled as PKCS #8", ALL, lambda _: sec1.replace("EC PRIVATE", "PRIVATE"), "key")
@@ -348,15 +343,5 @@ def pem_forms():
 
 
 def all_sets():
-    """Most sets come a second time with a stale key identifier. OpenSSL then finds no path, so Troupe must decide as
-    etcd does, without the differences that it keeps from b4b2afb.
-    """
-    for kind in (subjects, paths, dates, algorithms, usages, name_constraints, host_names, revocations):
-        for each in kind():
-            yield each
-            first, *rest = each.chain
-            if first.version == 3 and first not in each.anchors and "issuer_id" not in first.extensions:
-                stale = first.extensions | {"issuer_id": first.issuer.identifier(serial=1)}
-                yield replace(each, name=f"{each.name}; stale key id", kept="", closed="", reason="",
-                              chain=[replace(first, extensions=stale), *rest])
-    yield from pem_forms()
+    for kind in (subjects, paths, dates, algorithms, usages, name_constraints, host_names, revocations, pem_forms):
+        yield from kind()

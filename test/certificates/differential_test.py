@@ -18,11 +18,10 @@ import sys
 import tempfile
 
 TESTS = pathlib.Path(__file__).resolve().parents[1]
-sys.path[1:1] = [str(TESTS / each) for each in ("support", "faults", "upgrade", "apps/troupe")]
+sys.path[1:1] = [str(TESTS / each) for each in ("support", "faults", "apps/troupe")]
 
 import namespaces
 import pki
-import previous_release
 from certificate_sets import ALL, TLS12, all_sets, leaf
 from dns_server import DnsServer, encode_name
 from deadlines import LONG_TIMEOUTS, PATIENCE_SECONDS
@@ -31,7 +30,7 @@ from server_process import Server, ServerFailed, free_port, wait_until
 PTR = 12
 SAMPLE = (
     "CA's subject, no key id", "CA's subject, expired", "CA renewed", "forged, with its CA",
-    "issued by a leaf; stale key id", "revoked intermediate; stale key id", "constraints and a user's name",
+    "issued by a leaf", "revoked intermediate", "Ed448 CA", "host as CN", "constraints and a user's name",
     "constraints and the host CN=store", "SHA1 leaf", "trusted SHA1 intermediate", "SECP384R1, TLS 1.2", "usage 'any'",
     "usage 'server'", "'DNS:*.etcd' for a.etcd", "wildcard and an alias in /etc/hosts",
     "wildcard and several PTR records", "PEM: blank lines (ca cert key)", "PEM: cut block last (ca cert key)",
@@ -162,12 +161,6 @@ def judge_etcd(case, verdict, trial):
     return "" if "CBC" in case.name else trial.put_error  # etcd serves only HTTP/1 with such a suite
 
 
-def judge_release(case, verdict, _):
-    if set(verdict) - set(case.troupe) != set(case.closed):
-        return f"Troupe now accepts '{case.troupe}', and should newly refuse exactly '{case.closed}'"
-    return "" if set(case.kept) <= set(verdict) else f"Troupe newly accepts '{case.kept}', which etcd refuses"
-
-
 def second_etcd():
     etcd = pathlib.Path(os.environ.get("SECOND_ETCD_BIN", "")).absolute()
     about = subprocess.check_output([etcd, "--version"], text=True) if etcd.is_file() else ""
@@ -182,16 +175,12 @@ def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("programs", nargs="*", help="troupe and troupectl")
     parser.add_argument("--etcd", action="store_true", help="check the recorded verdicts against SECOND_ETCD_BIN")
-    parser.add_argument("--release", help="check the recorded differences against this release")
     parser.add_argument("--sample", action="store_true", help="run only a few sets of each kind")
     parser.add_argument("--only", default="", metavar="REGEX", help="run the sets whose names match")
     options = parser.parse_args()
     programs, judge = options.programs, judge_troupe
     if options.etcd:
         programs, judge = second_etcd(), judge_etcd
-    elif options.release:
-        programs = programs or [previous_release.build(options.release) / each for each in previous_release.PROGRAMS]
-        judge = judge_release
     cases = [each for each in all_sets() if re.search(options.only, each.name)]
     if options.sample:
         by_name = {each.name: each for each in cases}

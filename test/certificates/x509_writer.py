@@ -5,6 +5,7 @@ import functools
 import hashlib
 import ipaddress
 import itertools
+import subprocess
 import textwrap
 from dataclasses import dataclass, field
 from datetime import UTC, datetime, timedelta
@@ -96,6 +97,9 @@ class Critical(bytes):
 
 @functools.cache
 def private_key(kind, _owner):
+    if kind == "RSA512":  # cryptography refuses to generate it
+        pem = subprocess.run(["openssl", "genrsa", "512"], capture_output=True, check=True).stdout
+        return serialization.load_pem_private_key(pem, None)
     if kind.startswith("RSA"):
         return rsa.generate_private_key(65537, int(kind[3:]))
     edwards = {"Ed25519": ed25519.Ed25519PrivateKey, "Ed448": ed448.Ed448PrivateKey}

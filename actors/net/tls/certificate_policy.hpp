@@ -11,22 +11,17 @@ namespace troupe::tls {
 /// Decides whether the certificate of the other end is accepted. Immutable once built, so
 /// handshakes on several threads can share it.
 ///
-/// A certificate is accepted if OpenSSL verifies the one path that it builds, or else if any path
-/// passes all of Go's rules. The first keeps the certificates of Troupe deployments working, and
-/// the second those of etcd deployments. On either path:
+/// A certificate is accepted if any path to a trust anchor passes the rules of Go's crypto/x509:
 /// - Every certificate in the CA bundle is a trust anchor, also an intermediate or a leaf.
 /// - The extended key usage is checked, and the key usage of a leaf is not.
 /// - A leaf certificate is revoked if a CRL lists its serial number. The CRL's issuer,
 ///   signature and dates are not checked.
-/// - Name constraints bind every host that the leaf is accepted for.
 struct certificate_policy {
   revocation_lists revoked = {};
   /// Empty: any.
   std::vector<std::string> allowed_common_names = {};
   /// Host names and IP addresses. Empty: any.
   std::vector<std::string> allowed_hosts = {};
-  /// Whether the other end is a peer, which selects the rules of `legacy_match`.
-  bool for_peers = false;
 
   /// Verifies the chain in `chain`. Returns an empty string if it is accepted; otherwise returns
   /// the reason, and sets the error of `chain`, which selects the TLS alert.

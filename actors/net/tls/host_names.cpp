@@ -47,28 +47,4 @@ bool is_valid_for(const X509& certificate, const std::string& host) {
                              [&](const auto& each) { return matches_pattern(host, each); });
 }
 
-std::string legacy_match(X509& certificate, std::string host, host_source source) {
-  const bool is_address = !canonical_address(host).empty();
-  if (is_address && source == host_source::peer_url)
-    return {};
-  bool by_common_name = source != host_source::allowed_client;
-  if (source == host_source::endpoint) {
-    host.resize(without_final_dot(host).size());
-    by_common_name = !is_address && X509_get_ext_by_NID(&certificate, NID_subject_alt_name, -1) < 0;
-    for (const auto& each : names_in(certificate).hosts)
-      if (!is_address && matches_pattern(host, without_final_dot(each)))
-        return host;
-  }
-  const unsigned flags =
-    (is_address ? X509_CHECK_FLAG_NO_WILDCARDS : X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS)
-    | (by_common_name ? 0U : X509_CHECK_FLAG_NEVER_CHECK_SUBJECT);
-  char* matched = nullptr;
-  if (X509_check_host(&certificate, host.c_str(), host.size(), flags, &matched) != 1
-      || matched == nullptr)
-    return {};
-  std::string result = host.starts_with('.') ? matched : host;
-  OPENSSL_free(matched);
-  return result;
-}
-
 } // namespace troupe::tls

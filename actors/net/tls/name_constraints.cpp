@@ -1,7 +1,6 @@
 #include "actors/net/tls/name_constraints.hpp"
 
 #include "actors/net/tls/certificate_fields.hpp"
-#include "actors/net/tls/host_names.hpp"
 
 #include <algorithm>
 #include <bitset>
@@ -122,6 +121,15 @@ bool permits(const std::vector<subtree>& trees, const general_name& name) {
   return listed || !restricted;
 }
 
+/// Returns the IPv4 form of an IPv4-mapped address, and any other name unchanged. Go accepts a
+/// certificate for that form, but does not apply the constraints to it.
+general_name unmapped(general_name name) {
+  constexpr std::string_view prefix{"\0\0\0\0\0\0\0\0\0\0\xff\xff", 12};
+  if (name.kind == GEN_IPADD && name.value.starts_with(prefix))
+    name.value.erase(0, prefix.size());
+  return name;
+}
+
 /// Under a CA with any constraint, Go refuses a name that it could not compare with one.
 bool is_comparable(const general_name& name) {
   const std::string domain{name.domain()};
@@ -160,21 +168,10 @@ bool permits_names_of(const X509& ca, const X509& certificate) {
   const auto trees = subtrees_of(ca);
   return trees.empty()
          || std::ranges::all_of(alternative_names_of(certificate), [&](const auto& name) {
-              return !name.is_known() || (is_comparable(name) && permits(trees, name));
+              return !name.is_known()
+                     || (is_comparable(name) && permits(trees, name)
+                         && permits(trees, unmapped(name)));
             });
-}
-
-bool permits_hosts(const X509& ca, const certificate_names& names) {
-  const auto trees = subtrees_of(ca);
-  const auto permits_address = [&](const std::string& address) {
-    return permits(trees,
-                   {GEN_IPADD, std::string{bytes_of(owned(a2i_IPADDRESS(address.c_str())).get())}});
-  };
-  const auto permits_name = [&](const std::string& host) {
-    return permits(trees, {GEN_DNS, std::string{without_final_dot(host)}});
-  };
-  return std::ranges::all_of(names.addresses, permits_address)
-         && std::ranges::all_of(names.hosts, permits_name);
 }
 
 bool has_supported_names(const X509& certificate) {

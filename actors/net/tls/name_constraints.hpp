@@ -10,9 +10,6 @@ namespace troupe::tls {
 /// Whether the constraints of `ca` permit all alternative names of `certificate`.
 bool permits_names_of(const X509& ca, const X509& certificate);
 
-/// Whether they permit these addresses, and every host that these DNS names can match.
-bool permits_hosts(const X509& ca, const certificate_names& names);
-
 /// Whether Go can parse the alternative names and the constraints of a certificate, and knows the
 /// kinds of names in those extensions that are critical.
 bool has_supported_names(const X509& certificate);

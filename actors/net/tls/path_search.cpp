@@ -34,12 +34,25 @@ struct path_finder {
   certificate_path path;
   /// Bounds the signature checks that an unauthenticated connection can cause.
   int candidates_left = 100;
+  /// Why the last attempt reached no trust anchor.
+  path_error dead_end = {X509_V_ERR_UNSPECIFIED};
 
   bool extend() {
+    dead_end = {X509_V_ERR_UNABLE_TO_GET_ISSUER_CERT_LOCALLY, path.back()};
     const auto anchors =
       owned(X509_STORE_CTX_get1_certs(&presented, X509_get_issuer_name(path.back())));
     return try_issuers(anchors.get(), true)
            || try_issuers(X509_STORE_CTX_get0_untrusted(&presented), false);
+  }
+
+  bool is_usable_issuer(X509& issuer, bool trusted) {
+    if (!may_issue(issuer, trusted))
+      dead_end = {X509_V_ERR_INVALID_CA, &issuer};
+    else if (!has_supported_key(issuer, trusted))
+      dead_end = {X509_V_ERR_CERT_REJECTED, &issuer, "unsupported public key"};
+    else
+      return true;
+    return false;
   }
 
   bool try_issuers(const STACK_OF(X509) * pool, bool trusted) {
@@ -56,7 +69,7 @@ struct path_finder {
       if (--candidates_left < 0)
         return false;
       if (std::ranges::any_of(path, [&](X509* each) { return is_same_entity(*each, *issuer); })
-          || !may_issue(*issuer, trusted) || !has_supported_key(*issuer, trusted)
+          || !is_usable_issuer(*issuer, trusted)
           || X509_verify(child, X509_get0_pubkey(issuer)) != 1)
         continue;
       path.push_back(issuer);
@@ -80,7 +93,7 @@ bool is_tolerated(int error, X509* certificate) {
   case X509_V_ERR_UNSUPPORTED_CONSTRAINT_TYPE:
   case X509_V_ERR_UNSUPPORTED_CONSTRAINT_SYNTAX:
   case X509_V_ERR_UNSUPPORTED_NAME_SYNTAX:
-  // It also checks who may issue.
+  // `search_paths` checks who may issue.
   case X509_V_ERR_INVALID_CA:
   case X509_V_ERR_KEYUSAGE_NO_CERTSIGN:
   // Go ignores the address blocks of RFC 3779.
@@ -128,7 +141,9 @@ path_error validate_with_openssl(const certificate_path& path) {
   if (X509_verify_cert(context.get()) == 1
       && elements_of(X509_STORE_CTX_get0_chain(context.get())) == path)
     return {};
-  return error_of(*context);
+  const int code = X509_STORE_CTX_get_error(context.get());
+  return {code == X509_V_OK ? X509_V_ERR_UNSPECIFIED : code,
+          X509_STORE_CTX_get_current_cert(context.get())};
 }
 
 bool allows_usage(const X509& certificate, int usage) {
@@ -142,12 +157,6 @@ bool allows_usage(const X509& certificate, int usage) {
 }
 
 } // namespace
-
-path_error error_of(X509_STORE_CTX& failed) {
-  const int code = X509_STORE_CTX_get_error(&failed);
-  return {code == X509_V_OK ? X509_V_ERR_UNSPECIFIED : code,
-          X509_STORE_CTX_get_current_cert(&failed)};
-}
 
 certificate_path elements_of(const STACK_OF(X509) * stack) {
   certificate_path result;
@@ -164,14 +173,19 @@ openssl_ptr<STACK_OF(X509)> stack_of(const certificate_path& certificates) {
   return result;
 }
 
-bool search_paths(X509_STORE_CTX& presented,
-                  const std::function<bool(const certificate_path&)>& accept) {
+path_error search_paths(X509_STORE_CTX& presented,
+                        const std::function<bool(const certificate_path&)>& accept) {
   auto* leaf = X509_STORE_CTX_get0_cert(&presented);
+  path_finder finder{presented, accept, {leaf}};
   const auto anchors = owned(X509_STORE_CTX_get1_certs(&presented, X509_get_subject_name(leaf)));
-  for (auto* anchor : elements_of(anchors.get()))
-    if (X509_cmp(anchor, leaf) == 0)
-      return accept({anchor});
-  return path_finder{presented, accept, {leaf}}.extend();
+  const auto trusted = elements_of(anchors.get());
+  const auto self =
+    std::ranges::find_if(trusted, [&](X509* each) { return X509_cmp(each, leaf) == 0; });
+  if (self != trusted.end())
+    accept({*self});
+  else
+    finder.extend();
+  return finder.dead_end;
 }
 
 path_error validate_path(const certificate_path& path, int usage) {
@@ -183,8 +197,6 @@ path_error validate_path(const certificate_path& path, int usage) {
   for (std::size_t depth = 0; depth < path.size(); ++depth) {
     auto* each = path[depth];
     const bool is_anchor = depth + 1 == path.size();
-    if (depth > 0 && !may_issue(*each, is_anchor))
-      return {X509_V_ERR_INVALID_CA, each};
     // Unlike OpenSSL, Go also counts an intermediate whose subject is that of its issuer.
     if (const auto limit = X509_get_pathlen(each);
         limit >= 0 && static_cast<long>(depth) - 1 > limit)

@@ -17,12 +17,6 @@ certificate_path elements_of(const STACK_OF(X509) * stack);
 /// Returns null if there is no memory.
 openssl_ptr<STACK_OF(X509)> stack_of(const certificate_path& certificates);
 
-/// Finds the paths that Go's crypto/x509 finds for the leaf of `presented`: an issuer is any
-/// trusted or presented CA with the right subject and key. Key identifiers only order the
-/// search. Stops after 100 candidates, or when `accept` returns true, and returns whether it did.
-bool search_paths(X509_STORE_CTX& presented,
-                  const std::function<bool(const certificate_path&)>& accept);
-
 /// A certificate of a path, and the X509_V_ERR code of its defect.
 struct path_error {
   int code = X509_V_OK;
@@ -35,11 +29,15 @@ struct path_error {
   }
 };
 
-/// Returns the cause after `X509_verify_cert` has failed.
-path_error error_of(X509_STORE_CTX& failed);
+/// Finds the paths that Go's crypto/x509 finds for the leaf of `presented`: an issuer is any
+/// trusted or presented CA with the right subject and key. Key identifiers only order the
+/// search. Stops after 100 candidates, or when `accept` returns true.
+/// @returns the error to report if `accept` was never called. It is never X509_V_OK.
+path_error search_paths(X509_STORE_CTX& presented,
+                        const std::function<bool(const certificate_path&)>& accept);
 
-/// Validates a path by Go's rules. OpenSSL checks signatures, dates, critical extensions and
-/// policies.
+/// Validates a path from `search_paths` by Go's rules. OpenSSL checks signatures, dates, critical
+/// extensions and policies.
 /// @param usage NID_client_auth or NID_server_auth.
 path_error validate_path(const certificate_path& path, int usage);
 

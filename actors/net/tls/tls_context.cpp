@@ -157,8 +157,8 @@ std::shared_ptr<const loaded_context> build(const tls_options& options, port whi
                      nullptr);
   if (from.ca.empty() && !options.self_signed && which == port::peer)
     add_trust_anchors(*SSL_CTX_get_cert_store(result->client.get()), read_system_cas());
-  result->policy = std::make_shared<certificate_policy>(certificate_policy{
-    from.revoked, options.allowed_common_names, options.allowed_hosts, which == port::peer});
+  result->policy = std::make_shared<certificate_policy>(
+    certificate_policy{from.revoked, options.allowed_common_names, options.allowed_hosts});
   result->expiries = expiries_of(options, from);
   return result;
 }

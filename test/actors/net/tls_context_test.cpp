@@ -206,15 +206,15 @@ TEST_F(tls_contexts, rejects_cipher_suites_that_cannot_work) {
   EXPECT_THAT(start_error(), HasSubstr("none of the cipher suites"));
 }
 
-TEST_F(tls_contexts, allowed_hosts_match_the_common_name_only_on_the_peer_port) {
+TEST_F(tls_contexts, allowed_hosts_never_match_the_common_name) {
   options.allowed_hosts = {"app.example", "10.0.0.1"};
-  tls_context peers{options, port::peer};
-  EXPECT_EQ(refusal(peers, ca.issue({.common_name = "app.example", .alternative_names = ""})), "");
-  tls_context context{options, port::client};
-  for (const auto* names : {"DNS:app.example", "DNS:APP.example", "IP:10.0.0.1"})
-    EXPECT_EQ(refusal(context, ca.issue({.alternative_names = names})), "") << names;
-  EXPECT_THAT(refusal(context, ca.issue({.common_name = "app.example", .alternative_names = ""})),
-              HasSubstr("allowed hostname"));
+  const auto by_common_name = ca.issue({.common_name = "app.example", .alternative_names = ""});
+  for (const auto which : {port::client, port::peer}) {
+    tls_context context{options, which};
+    for (const auto* names : {"DNS:app.example", "DNS:APP.example", "IP:10.0.0.1"})
+      EXPECT_EQ(refusal(context, ca.issue({.alternative_names = names})), "") << names;
+    EXPECT_THAT(refusal(context, by_common_name), HasSubstr("allowed hostname"));
+  }
 }
 
 TEST_F(tls_contexts, an_intermediate_ca_is_a_trust_anchor) {
@@ -329,6 +329,15 @@ TEST_F(tls_contexts, warns_of_damaged_blocks_and_still_reloads_their_file) {
   EXPECT_EQ(logged(options.ca.string() + ": skipped the PEM block at line"), 2U);
   install(options.ca, text_of(next.file()) + text_of(options.ca));
   EXPECT_EQ(refusal(context, next.issue()), "");
+}
+
+TEST_F(tls_contexts, names_the_encoding_of_a_pem_file_in_utf16) {
+  std::string wide = "\xff\xfe";
+  for (const char each : text_of(ca.file()))
+    wide += {each, '\0'};
+  options.ca = directory.path / "wide.pem";
+  install(options.ca, wide);
+  EXPECT_THAT(start_error(), testing::AllOf(HasSubstr("wide.pem"), HasSubstr("PEM text in UTF-8")));
 }
 
 TEST_F(tls_contexts, never_skips_a_damaged_crl) {
