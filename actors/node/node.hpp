@@ -20,8 +20,8 @@ struct client_options;
 
 /// One member of a cluster, as a set of actors in this process: the core system with role, storage,
 /// applier and readers, and the edge systems with the client port (DESIGN 5). Several nodes may
-/// live in one process. The program should also link the CMake target `node_allocator`, as the
-/// daemon does.
+/// live in one process. The program should also link the CMake target `troupe::node_allocator`, as
+/// the daemon does.
 class node {
 public:
   /// Opens the data directory, or founds a new cluster in it, and starts serving. Returns once the

@@ -73,11 +73,7 @@ struct thread_config {
   bool detach_storage = true;
   bool detach_applier = true;
   bool detach_member = false;
-  /// Has no effect; kept for source compatibility.
-  bool detach_roles = false;
   bool detach_history = true;
-  /// Has no effect.
-  bool detach_side_worker = true;
   /// Who sends snapshots and who takes them in.
   bool detach_snapshots = true;
   /// Large answers take long to write as JSON.
@@ -101,7 +97,6 @@ inline thread_config thread_config::none() {
   return {.detach_storage = false,
           .detach_applier = false,
           .detach_member = false,
-          .detach_roles = false,
           .detach_history = false,
           .detach_snapshots = false,
           .detach_gateway = false,

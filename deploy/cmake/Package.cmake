@@ -17,9 +17,9 @@ install(SCRIPT ${CMAKE_CURRENT_LIST_DIR}/InstallHeaders.cmake
   CODE "troupe_install_headers([[${PROJECT_SOURCE_DIR}]] [[${CMAKE_INSTALL_INCLUDEDIR}]])" COMPONENT development)
 
 set(package_directory ${CMAKE_INSTALL_LIBDIR}/cmake/troupe)
-# Later releases keep the released headers and targets working.
+# Later releases keep the documented headers and targets working.
 write_basic_package_version_file(troupe-config-version.cmake COMPATIBILITY AnyNewerVersion)
-set(package_files troupe-config.cmake Dependencies.cmake FindCAF.cmake LinkCheck.cmake ReleasedNames.cmake)
+set(package_files troupe-config.cmake Dependencies.cmake FindCAF.cmake LinkCheck.cmake)
 list(TRANSFORM package_files PREPEND ${CMAKE_CURRENT_LIST_DIR}/)
 file(CONFIGURE OUTPUT troupe-built-with.cmake CONTENT "set(troupe_built_protobuf_number ${troupe_protobuf_number})\n")
 install(FILES ${package_files} ${CMAKE_CURRENT_BINARY_DIR}/troupe-config-version.cmake

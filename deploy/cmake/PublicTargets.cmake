@@ -19,10 +19,6 @@ foreach(name IN LISTS public_names)
   endif()
 endforeach()
 
-if(NOT TROUPE_CLIENT_ONLY)
-  include(${CMAKE_CURRENT_LIST_DIR}/ReleasedNames.cmake)
-endif()
-
 include(${CMAKE_CURRENT_LIST_DIR}/LinkCheck.cmake)
 if(NOT PROJECT_IS_TOP_LEVEL)
   troupe_linked_items(libraries troupe_client)

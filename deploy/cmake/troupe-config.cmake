@@ -24,7 +24,6 @@ elseif(troupe_protobuf_number AND NOT troupe_protobuf_number EQUAL troupe_built_
 ${troupe_protobuf_number}. ${TROUPE_PROTOBUF_REMEDY}.")
 else()
   include("${CMAKE_CURRENT_LIST_DIR}/troupe-targets.cmake")
-  include("${CMAKE_CURRENT_LIST_DIR}/ReleasedNames.cmake")
   include("${CMAKE_CURRENT_LIST_DIR}/LinkCheck.cmake")
   # At the end of this directory, in which the imported targets are visible.
   cmake_language(DEFER CALL troupe_check_links "${CMAKE_CURRENT_SOURCE_DIR}")

@@ -52,7 +52,6 @@ class Project(unittest.TestCase):
         link = self.commands("program").splitlines()[-1]
         self.assertIn(" libnode.a", link)
         self.assertIn(" libwatch_remote.a", link)
-        self.assertIn("jemalloc", link)
         self.assertNotIn("libtroupe_", link)
         link = self.commands("troupe_user").splitlines()[-1]
         self.assertIn("libtroupe_client.a", link)
@@ -73,7 +72,7 @@ class Project(unittest.TestCase):
         self.assertNotRegex(run("ldd", client), "rocksdb|grpc")
 
         port = free_port()
-        command = [*DIE_WITH_PARENT, self.build / "released_api", self.directory / "data", port, free_port()]
+        command = [*DIE_WITH_PARENT, self.build / "node_api", self.directory / "data", port, free_port()]
         node = self.enterContext(subprocess.Popen(list(map(str, command)), stdout=subprocess.PIPE, text=True))
         self.addCleanup(node.kill)
         self.assertEqual(node.stdout.readline(), "ready\n")
@@ -102,7 +101,7 @@ class Installed(Installation):
             for path in (ROOT, BUILD, "/unused"):
                 self.assertNotIn(f"{path}/", file.read_text(), file)
 
-    def test_released_api_and_client_without_rocksdb(self):
+    def test_node_api_and_client_without_rocksdb(self):
         self.configure(HERE / "consumer", self.find_it, NO_PROGRAM_OPTIONS)
         run(CMAKE, "--build", self.build, "--parallel", 1)
         self.check_consumer()

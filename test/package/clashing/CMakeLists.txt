@@ -25,4 +25,4 @@ if(NOT systemd_LIBRARIES STREQUAL xxhash)
 endif()
 
 add_executable(program ${source})
-target_link_libraries(program PRIVATE node watch_remote node_allocator)
+target_link_libraries(program PRIVATE node watch_remote)

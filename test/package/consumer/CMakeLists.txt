@@ -23,5 +23,5 @@ target_link_libraries(client_only PRIVATE troupe::client)
 # Makes every library of the link line visible to ldd.
 target_link_options(client_only PRIVATE -Wl,--no-as-needed)
 
-add_executable(released_api released_api.cpp)
-target_link_libraries(released_api PRIVATE node node_allocator watch_remote)
+add_executable(node_api node_api.cpp)
+target_link_libraries(node_api PRIVATE troupe::node troupe::node_allocator troupe::watch_remote)

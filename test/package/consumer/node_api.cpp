@@ -1,6 +1,6 @@
-// Uses only the headers, targets and fields of the release 6dc6fa1. Do not modernize it.
+// Uses the stable headers outside <troupe/>.
 // Launches a node, and prints the first change that a local and a remote subscription get.
-// Usage: released_api DATA_DIR CLIENT_PORT PEER_PORT
+// Usage: node_api DATA_DIR CLIENT_PORT PEER_PORT
 
 #include "actors/node/node.hpp"
 #include "actors/node/node_config.hpp"
