@@ -108,26 +108,24 @@ void reachability_check::check_others() {
   for (const auto& address : addresses)
     probe(
       {.name = probe_name(), .address = address, .callback_address = context_.network->address()},
-      [=, this, count = addresses.size()](std::optional<std::string> failure) {
+      [=, this, count = addresses.size()](const std::optional<std::string>& response) {
         if (phase_ == phase::ended)
           return;
-        // A process of release 0.5 responds without a callback.
-        const bool has_tried = failure && failure->find(callback_failure) != std::string::npos;
-        if (has_tried && was_called_back_)
-          failure.reset();
-        if ((!failure || has_tried) && context_.options.check_own_address
+        const auto failure = response.value_or("it did not call back");
+        const bool has_tried = failure.contains(callback_failure);
+        if (has_tried && context_.options.check_own_address
             && !context_.network->is_reachable_from(address))
           conclude(fmt::format("has a loopback address, which {} on another machine cannot reach; "
                                "set mesh_options::listen",
                                address));
-        else if (!failure)
+        else if (has_tried && was_called_back_)
           conclude({});
         else if (++*failures == count)
           conclude((has_tried ? "cannot be reached by the older processes; check "
                                 "mesh_options::listen and advertise, and any firewall: the process "
                               : "cannot reach any older process; check mesh_options::tls, unless "
                                 "they have crashed: ")
-                   + *failure);
+                   + failure);
       });
 }
 

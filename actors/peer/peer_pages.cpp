@@ -103,8 +103,8 @@ std::string peer_pages::respond(std::string_view head) const {
     auto members = members_json();
     if (members.empty())
       return {"503 Service Unavailable", "this process is not a member of a cluster yet\n"};
-    // A Troupe member probes for etcd with a request without header fields. Earlier releases refuse
-    // to start if the response names a cluster.
+    // A Troupe member probes for etcd with a request without header fields. If the response names a
+    // cluster, it concludes that an HTTP proxy has added some.
     const bool is_probe = head.find(':', line.size()) == std::string_view::npos;
     return {"200 OK", std::move(members),
             is_probe ? "" : fmt::format("X-Etcd-Cluster-ID: {:x}\r\n", cluster_.value)};

@@ -37,8 +37,6 @@ void receiver_core::on(const snapshot_offer& offer, log_index applied, receiver_
   window_ = std::min(limits_.chunks_at_first, limits_.chunks_in_flight);
   asked_before_ = 0;
   least_age_ = ~0U;
-  lost_request_ = false;
-  last_answered_ = {};
   silent_ticks_ = 0;
   out.begin = std::move(begin);
   for (std::uint32_t file = 0; file < files_.size(); ++file)
@@ -55,7 +53,6 @@ void receiver_core::on(const snapshot_chunk& chunk, receiver_output& out) {
       || storage::crc32c(std::as_bytes(std::span{chunk.content.view()})) != chunk.checksum)
     return;
   note_answer(asked->second);
-  last_answered_ = asked->first;
   in_flight_.erase(asked);
   silent_ticks_ = 0;
   out.to_write.push_back({chunk.file, chunk.offset, chunk.content});
@@ -102,7 +99,6 @@ void receiver_core::on_tick(receiver_output& out) {
       continue;
     asked.waited = 0;
     asked.patience *= 2;
-    lost_request_ = lost_request_ || where < last_answered_;
     out.requests.push_back(request_for(where));
   }
 }
@@ -116,9 +112,6 @@ std::uint64_t receiver_core::received_bytes() const {
 
 std::size_t receiver_core::max_window() const {
   const auto base = limits_.chunks_in_flight;
-  // A sender of an older release queues only this many requests, and drops the others.
-  if (lost_request_)
-    return base;
   const auto needed = (limits_.chunks_per_tick * least_age_) + (base / 2);
   return std::max(base, std::min(needed, limits_.distant_chunks_in_flight));
 }

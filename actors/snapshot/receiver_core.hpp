@@ -161,9 +161,6 @@ private:
   /// Of the fastest answer in this transfer.
   unsigned least_age_ = ~0U;
   std::uint64_t clock_ticks_ = 0;
-  /// A request of this transfer was repeated after a later one had been answered.
-  bool lost_request_ = false;
-  place last_answered_;
   unsigned silent_ticks_ = 0;
   /// The last transfer that came to an end here, and how: its offer may still be repeated.
   std::optional<std::pair<member_id, snapshot_end>> last_end_;

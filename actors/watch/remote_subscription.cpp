@@ -16,7 +16,6 @@
 #include <condition_variable>
 #include <limits>
 #include <mutex>
-#include <optional>
 #include <set>
 #include <utility>
 
@@ -156,57 +155,20 @@ struct client_state {
 
   subscription_face node;
   std::shared_ptr<remote_callbacks> calls;
-  /// The node has responded to the `subscribe_v2` or `subscribe_v3`.
-  bool received = false;
 };
 
 using client_pointer = client_actor::stateful_pointer<client_state>;
 
-/// Empty: the subscriber wants no progress messages.
-using progress_interval = std::optional<std::chrono::milliseconds>;
-
-/// Sends a subscription that an older node does not know, and calls `unsupported` if so. CAF drops
-/// a message of an unknown type silently, so a request that all nodes know follows it. Responses
-/// arrive in order: if that one is answered first, the subscription was dropped.
-template <class Subscribe, class Handler>
-void subscribe_or(client_pointer self, const Subscribe& wanted, Handler unsupported) {
-  const auto& node = self->state.node;
-  // A lost connection is reported by the down handler.
-  const auto ignore = [](const caf::error&) {};
-  self
-    ->request(caf::actor_cast<caf::typed_actor<caf::reacts_to<Subscribe>>>(node), caf::infinite,
-              wanted)
-    .then([self] { self->state.received = true; }, ignore);
-  self->request(node, caf::infinite, credit_v1{})
-    .then(
-      [self, unsupported] {
-        if (!self->state.received)
-          unsupported();
-      },
-      ignore);
-}
-
-/// Uses the oldest message that can express the subscription.
-void send_subscription(client_pointer self, const subscribe_v1& wanted,
-                       const credentials_v1& credentials, progress_interval progress) {
-  const auto send_v1 = [self, wanted] { self->send(self->state.node, wanted); };
-  if (progress) {
-    const auto interval_ms =
-      std::clamp<std::int64_t>(progress->count(), 0, std::numeric_limits<std::uint32_t>::max());
-    subscribe_or(self, subscribe_v3{wanted, credentials, static_cast<std::uint32_t>(interval_ms)},
-                 [self] { self->state.calls->deliver(lost_v1{loss::malformed}); });
-  } else if (credentials != credentials_v1{}) {
-    // A node without `subscribe_v2` has no authentication, and so needs no credentials.
-    subscribe_or(self, subscribe_v2{wanted, credentials}, send_v1);
-  } else {
-    send_v1();
-  }
+/// Every subscription gets progress messages. Without `on_progress`, they are rare.
+std::uint32_t progress_interval_ms(const remote_calls& calls) {
+  const auto interval = calls.on_progress ? calls.progress_interval : std::chrono::minutes{1};
+  return static_cast<std::uint32_t>(
+    std::clamp<std::int64_t>(interval.count(), 0, std::numeric_limits<std::uint32_t>::max()));
 }
 
 client_actor::behavior_type client(client_pointer self, const subscription_face& node,
-                                   const subscribe_v1& wanted,
-                                   const std::shared_ptr<remote_callbacks>& calls,
-                                   const credentials_v1& credentials, progress_interval progress) {
+                                   const subscribe_v3& wanted,
+                                   const std::shared_ptr<remote_callbacks>& calls) {
   self->state.node = node;
   self->state.calls = calls;
   self->set_exception_handler(failure_of);
@@ -221,7 +183,7 @@ client_actor::behavior_type client(client_pointer self, const subscription_face&
   self->set_error_handler(
     [self](const caf::error&) { self->state.calls->deliver(lost_v1{loss::disconnected}); });
   if (calls->set_actor(self))
-    send_subscription(self, wanted, credentials, progress);
+    self->send(caf::actor_cast<caf::typed_actor<caf::reacts_to<subscribe_v3>>>(node), wanted);
   else
     self->send_exit(self->address(), caf::exit_reason::user_shutdown);
   return {
@@ -256,10 +218,10 @@ subscription subscribe(caf::actor_system& system, const subscription_face& node,
 
 subscription subscribe(caf::actor_system& system, const subscription_face& node,
                        subscribe_v1 wanted, remote_calls calls, credentials_v1 credentials) {
-  const auto progress = calls.on_progress ? calls.progress_interval : progress_interval{};
   const bool awaits_start = wanted.start_revision == 0 && node && node.node() != system.node();
+  subscribe_v3 request{std::move(wanted), std::move(credentials), progress_interval_ms(calls)};
   const auto queue = std::make_shared<remote_callbacks>(std::move(calls));
-  system.spawn(client, node, std::move(wanted), queue, std::move(credentials), progress);
+  system.spawn(client, node, std::move(request), queue);
   if (awaits_start)
     queue->start.wait(node);
   return subscription{[queue] {

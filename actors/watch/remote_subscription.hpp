@@ -39,8 +39,7 @@ struct remote_calls {
   /// changes or progress plus one.
   std::function<void(const lost_v1&)> on_lost;
   /// Called while there are no changes, so that the revision to resume from stays ahead of
-  /// compactions. If it is set, a node without progress messages ends the subscription with
-  /// `malformed`.
+  /// compactions.
   std::function<void(const progress_v1&)> on_progress = {};
   /// The time between calls of `on_progress`. The node keeps it between 100 ms and 10 minutes.
   std::chrono::milliseconds progress_interval = std::chrono::seconds{5};

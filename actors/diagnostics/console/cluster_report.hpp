@@ -48,7 +48,7 @@ struct cluster_report {
   std::optional<etcdserverpb::MemberListResponse> members;
   /// Of the members that have responded, and of the serving one.
   std::map<member_id, status_report_v1> reports;
-  /// Only for a Diagnostics call. Older releases send none.
+  /// Only for a Diagnostics call.
   std::map<member_id, troupepb::MemberDetails> details;
   bool auth_enabled = false;
   std::string user;

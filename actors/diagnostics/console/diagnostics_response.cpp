@@ -16,7 +16,6 @@ using troupepb::MemberStatus;
 
 void copy_figures(const status_report_v1& from, MemberStatus& to) {
   to.set_state(MemberStatus::OK);
-  to.set_version(diagnostics::older_troupe);
   to.set_leader(from.leader.value);
   to.set_term(from.term.value);
   to.set_commit_index(from.commit.value);

@@ -6,9 +6,6 @@
 
 namespace troupe::diagnostics {
 
-/// The version shown for a Troupe release that does not report its own.
-inline constexpr const char* older_troupe = "troupe (older)";
-
 /// Returns the member's name, or its hexadecimal id if it has none.
 std::string display_name(const troupepb::MemberStatus& member);
 

@@ -67,7 +67,7 @@ std::optional<troupepb::ClusterStatus> anonymous_status(client_options options, 
 struct member_probe {
   pb::StatusResponse status;
   std::string metrics;
-  /// From a member that is newer than the one at --endpoints.
+  /// Empty for etcd. A member may have it although a proxy at --endpoints does not.
   std::optional<troupepb::ClusterStatus> cluster;
 };
 
@@ -87,8 +87,6 @@ void copy_metrics(const std::string& page, troupepb::MemberStatus& member) {
     const auto value = metric_value(page, name).value_or(0) * scale;
     return value > -1e18 && value < 1e18 ? static_cast<std::int64_t>(value) : 0;
   };
-  if (page.contains("\ntroupe_"))
-    member.set_version(diagnostics::older_troupe);
   if (const auto quota = number("etcd_server_quota_backend_bytes"))
     member.set_quota_bytes(quota);
   if (const auto count = number("etcd_disk_wal_fsync_duration_seconds_count"))

@@ -13,8 +13,7 @@ troupepb::ListQuotasResponse fetch_quotas(client& server, std::chrono::seconds p
                 server.options().command_timeout);
     if (wanted == 0)
       wanted = all.header().revision();
-    // Release 0.5 sends no revision.
-    if (all.quotas().empty() || all.revision() == 0 || all.revision() >= wanted
+    if (all.quotas().empty() || all.revision() >= wanted
         || std::chrono::steady_clock::now() >= deadline)
       return all;
   }

@@ -195,13 +195,6 @@ TEST_F(console_poll, leaves_calls_that_wait_by_design_out_of_the_latency) {
   EXPECT_EQ(counters["latency"]["sumMs"], 2.0);
 }
 
-TEST_F(console_poll, a_report_without_details_is_from_an_older_release) {
-  core.on(diagnostics_call{}, out);
-  report_of_leader(out.status_requests.at(0).round);
-  ASSERT_EQ(diagnosis().findings_size(), 1);
-  EXPECT_EQ(diagnosis().findings(0).kind(), "mixed_versions");
-}
-
 TEST_F(console_poll, an_unverified_caller_sees_names_only_if_the_leader_has_auth_off) {
   for (const bool disabled : {false, true}) {
     core.on(diagnostics_call{.granted = diagnostics_call::access::unverified}, out);

@@ -267,12 +267,12 @@ TEST(snapshot_core, ticks_missed_during_an_fsync_do_not_shrink_the_window) {
   EXPECT_EQ(settled_window(3, [](transfer_pair&) { return true; }), 11U);
 }
 
-TEST(snapshot_core, window_falls_back_if_the_sender_drops_a_request) {
+TEST(snapshot_core, a_lost_request_does_not_shrink_the_window_for_good) {
   const auto drop = [](transfer_pair& pair) {
     pair.way.pop_back();
     return false;
   };
-  EXPECT_EQ(settled_window(3, drop), 4U);
+  EXPECT_EQ(settled_window(3, drop), 11U);
 }
 
 TEST(snapshot_core, after_a_failure_to_write_everything_is_sent_again) {

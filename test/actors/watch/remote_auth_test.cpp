@@ -3,7 +3,6 @@
 #include "messages/proto/rpc.pb.h"
 #include "test/actors/watch/auth_states.hpp"
 #include "test/support/actor_fixture.hpp"
-#include "test/support/gate.hpp"
 #include "test/support/recorder.hpp"
 
 #include <gtest/gtest.h>
@@ -168,44 +167,6 @@ TEST_F(remote_auth_test, ignores_credentials_until_auth_is_enabled) {
   set_enabled(true);
   announce_change();
   EXPECT_EQ(program.take<lost_v1>(), lost_v1{loss::unauthenticated});
-}
-
-/// Knows only the first version of each message, and does not respond to others.
-subscription_face::behavior_type older_node(subscription_face::pointer self, std::string* key) {
-  self->set_default_handler([](caf::scheduled_actor*, caf::message_view&) {
-    return caf::result<caf::message>{caf::delegated<caf::message>{}};
-  });
-  return {[=](const subscribe_v1& wanted) { *key = wanted.key; }, [](const credit_v1&) {},
-          [](const unsubscribe_v1&) {}};
-}
-
-TEST_F(remote_auth_test, a_client_that_needs_progress_ends_on_an_older_node) {
-  std::string subscribed_key;
-  std::vector<lost_v1> losses;
-  // The test scheduler is not thread-safe, so the callback waits until it is idle.
-  test::gate idle, lost;
-  const auto subscribed =
-    subscribe(system, own(system.spawn(older_node, &subscribed_key)), {.key = "k"},
-              {.on_lost =
-                 [&](const lost_v1& x) {
-                   idle.wait();
-                   losses.push_back(x);
-                   lost.open();
-                 },
-               .on_progress = [](const progress_v1&) {}});
-  run();
-  idle.open();
-  ASSERT_TRUE(lost.wait());
-  EXPECT_EQ(losses, std::vector{lost_v1{loss::malformed}});
-  EXPECT_EQ(subscribed_key, "");
-}
-
-TEST_F(remote_auth_test, a_client_omits_its_credentials_for_a_node_without_authentication) {
-  std::string subscribed_key;
-  const auto subscribed = subscribe(system, own(system.spawn(older_node, &subscribed_key)),
-                                    {.key = "k"}, {}, {.user = "alice"});
-  run();
-  EXPECT_EQ(subscribed_key, "k");
 }
 
 TEST_F(remote_auth_test, ends_when_the_permission_is_revoked) {
