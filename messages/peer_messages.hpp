@@ -10,6 +10,7 @@
 #include "messages/state_mark.hpp"
 
 #include <boost/mp11/list.hpp>
+#include <cstdint>
 #include <type_traits>
 #include <variant>
 
@@ -47,6 +48,37 @@ member_id sender_of(const Message& message) {
                   || std::is_same_v<Message, forward_read_reply>
                   || std::is_same_v<Message, forward_lease_reply>);
   return {};
+}
+
+/// Returns about how many bytes a message takes on a link; never 0.
+template <class Message>
+std::uint64_t wire_bytes_of(const Message& message) {
+  const auto with_payloads = [](const auto& parts) {
+    constexpr std::uint64_t ids_and_type_name = 80;
+    std::uint64_t sum = 0;
+    for (const auto& part : parts)
+      sum += ids_and_type_name + part.payload.size();
+    return sum;
+  };
+  std::uint64_t bytes = 128;
+  if constexpr (std::is_same_v<Message, append>)
+    bytes += with_payloads(message.entries);
+  else if constexpr (std::is_same_v<Message, forward_propose>)
+    bytes += with_payloads(message.proposals);
+  else if constexpr (std::is_same_v<Message, forward_propose_v2>)
+    bytes += with_payloads(message.what.proposals);
+  else if constexpr (std::is_same_v<Message, forward_refused>)
+    bytes += 8 * message.counters.size();
+  else if constexpr (std::is_same_v<Message, snapshot_chunk>)
+    bytes += message.content.size();
+  else if constexpr (std::is_same_v<Message, forward_lease>)
+    bytes += 17 * message.questions.size();
+  else if constexpr (std::is_same_v<Message, forward_lease_reply>)
+    bytes += 25 * message.answers.size();
+  else if constexpr (std::is_same_v<Message, snapshot_offer>)
+    for (const auto& file : message.files)
+      bytes += 16 + file.name.size();
+  return bytes;
 }
 
 } // namespace troupe

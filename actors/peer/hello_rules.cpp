@@ -84,54 +84,6 @@ hello_refusal hello_rules::judge(const hello_v1& said, member_id expected,
   return result;
 }
 
-namespace {
-
-/// Ids, term and index of an entry or proposal, and the name of its type.
-constexpr std::uint64_t part_bytes = 80;
-
-} // namespace
-
-std::uint64_t size_of(const append& what) {
-  std::uint64_t result = 128;
-  for (const auto& entry : what.entries)
-    result += part_bytes + entry.payload.size();
-  return result;
-}
-
-std::uint64_t size_of(const forward_propose& what) {
-  std::uint64_t result = 128;
-  for (const auto& proposal : what.proposals)
-    result += part_bytes + proposal.payload.size();
-  return result;
-}
-
-std::uint64_t size_of(const forward_propose_v2& what) {
-  return size_of(what.what);
-}
-
-std::uint64_t size_of(const forward_refused& what) {
-  return 128 + 8 * what.counters.size();
-}
-
-std::uint64_t size_of(const snapshot_offer& what) {
-  std::uint64_t result = 128;
-  for (const auto& file : what.files)
-    result += 16 + file.name.size();
-  return result;
-}
-
-std::uint64_t size_of(const snapshot_chunk& what) {
-  return 128 + what.content.size();
-}
-
-std::uint64_t size_of(const forward_lease& what) {
-  return 128 + 17 * what.questions.size();
-}
-
-std::uint64_t size_of(const forward_lease_reply& what) {
-  return 128 + 25 * what.answers.size();
-}
-
 std::string describe_refused_peer(hello_refusal reason) {
   if (reason == hello_refusal::removed)
     return "the peer was permanently removed from the cluster";

@@ -72,21 +72,6 @@ private:
   std::set<member_id> removed_;
 };
 
-/// About what a message takes on its way; never 0.
-std::uint64_t size_of(const append& what);
-std::uint64_t size_of(const forward_propose& what);
-std::uint64_t size_of(const forward_propose_v2& what);
-std::uint64_t size_of(const forward_refused& what);
-std::uint64_t size_of(const snapshot_offer& what);
-std::uint64_t size_of(const snapshot_chunk& what);
-std::uint64_t size_of(const forward_lease& what);
-std::uint64_t size_of(const forward_lease_reply& what);
-
-template <class Message>
-std::uint64_t size_of(const Message&) {
-  return 128;
-}
-
 /// The reason for the log of the member that refuses. It avoids the texts that the refused member
 /// logs, on which start scripts such as Bitnami's delete the data directory.
 std::string describe_refused_peer(hello_refusal reason);

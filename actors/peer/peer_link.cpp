@@ -314,7 +314,7 @@ void pass_on(link_pointer self, const Message& what) {
   auto& state = self->state;
   if (from_other_end(self))
     return take_back(self, sender_of(what));
-  const auto size = size_of(what);
+  const auto size = wire_bytes_of(what);
   auto step = state.core->pass(now(self), size);
   if (!step) {
     state.figures->sent_failures.add();

@@ -160,13 +160,13 @@ void step(role_pointer self, const Message& message) {
 template <class Message>
 void receive(role_pointer self, const Message& message) {
   auto& state = self->state;
-  if constexpr (std::is_same_v<Message, append> || std::is_same_v<Message, append_reply>) {
+  if constexpr (one_of<Message, append, append_reply>) {
     if (state.report)
       state.report->on_contact(message.term);
   } else if constexpr (std::is_same_v<Message, request_vote_reply>) {
     if (state.report && !state.ended)
       state.report->on_vote_received(message);
-  } else if constexpr (std::is_same_v<Message, link_lost> || std::is_same_v<Message, link_found>) {
+  } else if constexpr (one_of<Message, link_lost, link_found>) {
     constexpr bool is_up = std::is_same_v<Message, link_found>;
     if (!state.ended)
       std::visit([&](role_core& core) { core.note_link(message.peer, is_up); }, *state.core);

@@ -54,18 +54,6 @@ output role_core::on(const forward_refused& refused) {
   return finish(std::move(step));
 }
 
-output role_core::on(const forward_read_reply&) {
-  return finish({});
-}
-
-output role_core::on(const lead_promise&) {
-  return finish({});
-}
-
-output role_core::on(const timeout_now&) {
-  return finish({});
-}
-
 output role_core::on(const transfer_leadership& request) {
   output step;
   step.transfers.push_back({request.request, errc::not_leader});
@@ -92,18 +80,6 @@ output role_core::on(const link_probe_v1& probe) {
 
 output role_core::on(const torn_tail_v1& torn) {
   state_.tail().on(torn);
-  return finish({});
-}
-
-output role_core::on(const link_lost&) {
-  return finish({});
-}
-
-output role_core::on(const snapshot_result&) {
-  return finish({});
-}
-
-output role_core::on(const log_read&) {
   return finish({});
 }
 
@@ -160,10 +136,6 @@ output role_core::on(const lag_report_v1& report) {
 
 output role_core::on(const state_mark_v1& theirs) {
   state_.health().on_peer_applied(theirs.from, theirs.mark.at.index);
-  return finish({});
-}
-
-output role_core::on(const apply_progress_v1&) {
   return finish({});
 }
 

@@ -7,6 +7,9 @@
 
 namespace troupe::raft {
 
+template <class T, class... Listed>
+concept one_of = (std::is_same_v<T, Listed> || ...);
+
 /// What all roles share, and how each deals with what is not for it: nothing waits for an answer in
 /// vain. A role says what it does otherwise. After a step with `next_role` the core is empty and
 /// takes no further one.
@@ -25,27 +28,26 @@ public:
 
   /// The leader took none of these of ours.
   output on(const forward_refused& refused);
-  output on(const forward_read_reply& reply);
 
-  /// To who led before.
-  output on(const lead_promise& promise);
+  /// These are meant for another role, or for one that this member had before.
+  template <one_of<forward_read_reply, lead_promise, timeout_now, apply_progress_v1, link_lost,
+                   snapshot_result, log_read>
+              Message>
+  output on(const Message&) {
+    return finish({});
+  }
 
-  output on(const timeout_now& rpc);
   output on(const transfer_leadership& request);
   output on(const begin_stop& order);
   output on(const stop_notice_v1& notice);
   output on(const link_probe_v1& probe);
   output on(const torn_tail_v1& torn);
-  output on(const link_lost& link);
-  output on(const snapshot_result& result);
-  output on(const log_read& found);
   /// A role acts on the result at its next tick.
   output on(const witness_response& response);
 
   /// Precedes each tick.
   output on(const store_sample& store);
   output on(const lag_report_v1& report);
-  output on(const apply_progress_v1& report);
   output on(const state_mark_v1& theirs);
 
   /// Precedes each `link_lost` and `link_found`.

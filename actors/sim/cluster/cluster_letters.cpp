@@ -29,7 +29,7 @@ std::size_t kind_of(const letter& what) {
 }
 
 std::uint64_t bytes_of(const letter& what) {
-  const auto size = [](const auto& x) { return peer::size_of(x); };
+  const auto size = [](const auto& x) { return wire_bytes_of(x); };
   return std::visit([&](const auto& message) { return std::visit(size, message); }, what);
 }
 
