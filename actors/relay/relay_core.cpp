@@ -35,9 +35,8 @@ bool parse_body(const call_event& event, Message& message) {
 
 /// Go's client shows only two kinds of errors: "no leader", and those that it does not retry.
 rpc_answer refuse_leader_watch(call_id call, const std::string& problem) {
-  const auto is_cause = [&](errc error) { return problem.ends_with(status_of(error).text); };
-  if (!is_cause(errc::user_empty) && !is_cause(errc::auth_failed)
-      && !is_cause(errc::permission_denied))
+  const auto cause = cause_of(problem);
+  if (cause != errc::user_empty && cause != errc::auth_failed && cause != errc::permission_denied)
     return refuse_with(call, errc::no_leader);
   auto refusal = refuse_with(
     call, errc::unhealthy,

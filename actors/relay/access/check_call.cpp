@@ -2,6 +2,8 @@
 
 #include "messages/proto/relay.pb.h"
 
+#include <algorithm>
+#include <array>
 #include <limits>
 #include <utility>
 
@@ -94,13 +96,12 @@ clients::operation_ptr check_watch_permission(clients::connection& upstream,
 errc auth_error_of(const clients::call_status& status) {
   if (status.ok())
     return errc::none;
-  for (const auto error :
-       {errc::permission_denied, errc::user_empty, errc::invalid_auth_token,
-        errc::auth_old_revision, errc::auth_not_enabled, errc::auth_failed, errc::no_password_user,
-        errc::too_many_requests, errc::too_many_ops, errc::no_space, errc::future_revision})
-    if (status.message.ends_with(status_of(error).text))
-      return error;
-  return errc::unhealthy;
+  constexpr std::array kept{
+    errc::permission_denied, errc::user_empty,  errc::invalid_auth_token, errc::auth_old_revision,
+    errc::auth_not_enabled,  errc::auth_failed, errc::no_password_user,   errc::too_many_requests,
+    errc::too_many_ops,      errc::no_space,    errc::future_revision};
+  const auto error = cause_of(status.message);
+  return std::ranges::contains(kept, error) ? error : errc::unhealthy;
 }
 
 } // namespace troupe::relays

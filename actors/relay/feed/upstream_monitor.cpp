@@ -106,9 +106,9 @@ void upstream_monitor::on_read(const clients::call_status& status,
 
 void upstream_monitor::on_failure(const clients::call_status& status, const running_read& read,
                                   time_point now) {
-  if (read.witness && status.message == status_of(errc::future_revision).text) {
+  if (read.witness && errc_of(status.message) == errc::future_revision) {
     mismatch_ = restored_before(read.witness->mod_revision);
-  } else if (read.witness && status.message == status_of(errc::compacted).text) {
+  } else if (read.witness && errc_of(status.message) == errc::compacted) {
     witness_.reset();
   } else {
     problem_ = "cannot read the upstream's revision: "

@@ -57,7 +57,7 @@ void keep_alive_core::on(const stream_report& report, time_point now, keep_alive
   now_ = now;
   if (report.stream == leader_probe_ && report.end) {
     leader_probe_.reset();
-    if (report.end->message == status_of(errc::no_leader).text)
+    if (errc_of(report.end->message) == errc::no_leader)
       while (!leader_clients_.empty())
         end_client(*leader_clients_.begin(), errc::no_leader, out);
   }

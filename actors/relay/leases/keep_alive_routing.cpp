@@ -110,7 +110,7 @@ void keep_alive_core::on_response(upstream_id id, const blob& message, keep_aliv
                               [](const auto& entry) { return entry.second.renewal.lease; });
     result.set_response(std::string{message.view()});
   }
-  if (found == stream.requests.end() || result.message() == status_of(errc::not_serving).text
+  if (found == stream.requests.end() || errc_of(result.message()) == errc::not_serving
       || result.code() > static_cast<std::uint32_t>(grpc_code::unauthenticated))
     return fail_over(id, out);
 
@@ -142,8 +142,7 @@ void keep_alive_core::on_end(upstream_id id, const clients::call_status& status,
   const auto first = stream.requests.empty() ? 0 : stream.requests.begin()->second.renewal.number;
   const auto affected = erase_upstream(id);
   // A relay that has no room to forward `Relay.KeepAlive` may still serve LeaseKeepAlive.
-  const bool refused =
-    !status.is_transient() || status.message == status_of(errc::too_many_requests).text;
+  const bool refused = !status.is_transient() || errc_of(status.message) == errc::too_many_requests;
   if (status.ok() || !refused)
     return; // the next tick sends the renewals again
   if (kind == sharing::all_callers)
