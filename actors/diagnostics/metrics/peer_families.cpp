@@ -8,97 +8,70 @@ namespace {
 
 using metrics::family_writer;
 using figures_of_members = std::map<member_id, std::shared_ptr<peer_figures>>;
-using prometheus::MetricType;
-
-template <class Read>
-void write_each(const figures_of_members& members, const char* label, Read read,
-                family_writer& to) {
-  for (const auto& [id, figures] : members)
-    to.sample({{label, hex(id)}}, static_cast<double>(read(*figures)));
-}
-
-template <class Read>
-void write_pairs(const figures_of_members& members, member_id own, Read read, family_writer& to) {
-  for (const auto& [id, figures] : members)
-    to.sample({{"Local", hex(own)}, {"Remote", hex(id)}}, static_cast<double>(read(*figures)));
-}
+using enum prometheus::MetricType;
 
 void write_connections(const figures_of_members& members, member_id own, family_writer& to) {
-  to.begin("etcd_network_known_peers", "The current number of known peers.", MetricType::Gauge);
+  const auto sample = [&](member_id remote, auto value) {
+    to.sample({{"Local", hex(own)}, {"Remote", hex(remote)}}, static_cast<double>(value));
+  };
+  to.begin("etcd_network_known_peers", "The current number of known peers.", Gauge);
   // As in etcd, a member counts itself.
-  to.sample({{"Local", hex(own)}, {"Remote", hex(own)}}, 1);
-  write_pairs(
-    members, own, [](const auto&) { return 1; }, to);
-  to.begin("etcd_network_active_peers", "The current number of active peer connections.",
-           MetricType::Gauge);
-  write_pairs(
-    members, own, [](const auto& x) { return x.active.value(); }, to);
-  to.begin("etcd_network_disconnected_peers_total", "The total number of disconnected peers.",
-           MetricType::Counter);
-  write_pairs(
-    members, own, [](const auto& x) { return x.disconnects.value(); }, to);
-}
-
-void write_traffic(const figures_of_members& members, family_writer& to) {
-  to.begin("etcd_network_peer_sent_bytes_total", "The total number of bytes sent to peers.",
-           MetricType::Counter);
-  write_each(
-    members, "To", [](const auto& x) { return x.sent_bytes.value(); }, to);
-  to.begin("etcd_network_peer_received_bytes_total",
-           "The total number of bytes received from peers.", MetricType::Counter);
-  write_each(
-    members, "From", [](const auto& x) { return x.received_bytes.value(); }, to);
-  to.begin("etcd_network_peer_sent_failures_total", "The total number of send failures from peers.",
-           MetricType::Counter);
-  write_each(
-    members, "To", [](const auto& x) { return x.sent_failures.value(); }, to);
-  to.begin("etcd_network_peer_received_failures_total",
-           "The total number of receive failures from peers.", MetricType::Counter);
-  write_each(
-    members, "From", [](const auto& x) { return x.received_failures.value(); }, to);
-}
-
-/// What both directions of snapshots have, by etcd's names.
-template <class Success, class Failures, class Inflight, class Duration>
-void write_snapshots(const figures_of_members& members, const std::string& direction,
-                     const char* label, Success success, Failures failures, Inflight inflight,
-                     Duration duration, family_writer& to) {
-  const auto name = "etcd_network_snapshot_" + direction;
-  to.begin(name + "_success", "Total number of successful snapshot " + direction + "s",
-           MetricType::Counter);
-  write_each(members, label, success, to);
-  to.begin(name + "_failures", "Total number of snapshot " + direction + " failures",
-           MetricType::Counter);
-  write_each(members, label, failures, to);
-  to.begin(name + "_inflights_total", "Total number of inflight snapshot " + direction + "s",
-           MetricType::Gauge);
-  write_each(members, label, inflight, to);
-  to.begin(name + "_total_duration_seconds",
-           "Total latency distributions of v3 snapshot " + direction + "s", MetricType::Histogram);
+  sample(own, 1);
   for (const auto& [id, figures] : members)
-    to.sample({{label, hex(id)}}, duration(*figures), 1e-9);
+    sample(id, 1);
+  to.begin("etcd_network_active_peers", "The current number of active peer connections.", Gauge);
+  for (const auto& [id, figures] : members)
+    sample(id, figures->active.value());
+  to.begin("etcd_network_disconnected_peers_total", "The total number of disconnected peers.",
+           Counter);
+  for (const auto& [id, figures] : members)
+    sample(id, figures->disconnects.value());
 }
 
 } // namespace
 
 void write_peers(const peer_counters& from, member_id own, family_writer& to) {
-  auto members = from.all();
+  const auto members = from.all();
   write_connections(members, own, to);
-  write_traffic(members, to);
-  to.begin("etcd_network_peer_round_trip_time_seconds", "Round-Trip-Time histogram between peers",
-           MetricType::Histogram);
-  for (const auto& [id, figures] : members)
-    to.sample({{"To", hex(id)}}, figures->round_trip, 1e-9);
-  write_snapshots(
-    members, "send", "To", [](const auto& x) { return x.snapshot_send_success.value(); },
-    [](const auto& x) { return x.snapshot_send_failures.value(); },
-    [](const auto& x) { return x.snapshot_sends.value(); },
-    [](const auto& x) -> const auto& { return x.snapshot_send_duration; }, to);
-  write_snapshots(
-    members, "receive", "From", [](const auto& x) { return x.snapshot_receive_success.value(); },
-    [](const auto& x) { return x.snapshot_receive_failures.value(); },
-    [](const auto& x) { return x.snapshot_receives.value(); },
-    [](const auto& x) -> const auto& { return x.snapshot_receive_duration; }, to);
+  const auto family = [&](const std::string& name, const std::string& help,
+                          prometheus::MetricType type, const char* label, auto field) {
+    to.begin(name, help, type);
+    for (const auto& [id, figures] : members)
+      if constexpr (requires { (*figures.*field).value(); })
+        to.sample({{label, hex(id)}}, static_cast<double>((*figures.*field).value()));
+      else
+        to.sample({{label, hex(id)}}, *figures.*field, 1e-9);
+  };
+  family("etcd_network_peer_sent_bytes_total", "The total number of bytes sent to peers.", Counter,
+         "To", &peer_figures::sent_bytes);
+  family("etcd_network_peer_received_bytes_total", "The total number of bytes received from peers.",
+         Counter, "From", &peer_figures::received_bytes);
+  family("etcd_network_peer_sent_failures_total", "The total number of send failures from peers.",
+         Counter, "To", &peer_figures::sent_failures);
+  family("etcd_network_peer_received_failures_total",
+         "The total number of receive failures from peers.", Counter, "From",
+         &peer_figures::received_failures);
+  family("etcd_network_peer_round_trip_time_seconds", "Round-Trip-Time histogram between peers",
+         Histogram, "To", &peer_figures::round_trip);
+  const auto snapshots = [&](const std::string& direction, const char* label, auto success,
+                             auto failures, auto inflight, auto duration) {
+    const auto name = "etcd_network_snapshot_" + direction;
+    family(name + "_success", "Total number of successful snapshot " + direction + "s", Counter,
+           label, success);
+    family(name + "_failures", "Total number of snapshot " + direction + " failures", Counter,
+           label, failures);
+    family(name + "_inflights_total", "Total number of inflight snapshot " + direction + "s", Gauge,
+           label, inflight);
+    family(name + "_total_duration_seconds",
+           "Total latency distributions of v3 snapshot " + direction + "s", Histogram, label,
+           duration);
+  };
+  snapshots("send", "To", &peer_figures::snapshot_send_success,
+            &peer_figures::snapshot_send_failures, &peer_figures::snapshot_sends,
+            &peer_figures::snapshot_send_duration);
+  snapshots("receive", "From", &peer_figures::snapshot_receive_success,
+            &peer_figures::snapshot_receive_failures, &peer_figures::snapshot_receives,
+            &peer_figures::snapshot_receive_duration);
 }
 
 } // namespace troupe::peer
