@@ -17,7 +17,6 @@
 #include "messages/ensure.hpp"
 #include "messages/type_ids.hpp"
 #include "storage/checkpoint/state_files.hpp"
-#include "storage/fs/guarded_file_system.hpp"
 #include "storage/fs/posix_file_system.hpp"
 #include "storage/fs/standard_streams.hpp"
 #include "storage/storage_error.hpp"
@@ -129,8 +128,7 @@ void node_internals::launch(node_config config, node_attachments attachments,
   parts->attachments = std::move(attachments);
   parts->time = config.time ? config.time : std::make_shared<monotonic_clock>();
   parts->files = config.files ? config.files : std::make_shared<storage::posix_file_system>();
-  parts->files =
-    metrics::measure(storage::guard(parts->files, parts->pins), {parts->time, parts->counters});
+  parts->files = metrics::measure(parts->files, parts->pins, {parts->time, parts->counters});
   parts->states = std::make_shared<storage::directory_state_files>(*parts->files);
   parts->jwt = load_jwt_codec(config.auth_token);
   parts->witness_settings = load_witness_target(config.witness);

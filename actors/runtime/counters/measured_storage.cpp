@@ -35,49 +35,26 @@ private:
   meter meter_;
 };
 
-class measured_file_system : public storage::file_system {
+class measured_file_system : public storage::guarded_file_system {
 public:
-  measured_file_system(std::shared_ptr<storage::file_system> inner, meter with)
-      : inner_(std::move(inner)), meter_(std::move(with)) {}
+  measured_file_system(std::shared_ptr<storage::file_system> inner,
+                       std::shared_ptr<const storage::pinned_paths> pins, meter with)
+      : guarded_file_system(std::move(inner), std::move(pins)), meter_(std::move(with)) {}
 
   std::unique_ptr<storage::file> open(const std::string& path, storage::open_mode mode) override {
-    return std::make_unique<measured_file>(inner_->open(path, mode), meter_);
-  }
-
-  void rename(const std::string& from, const std::string& to) override {
-    inner_->rename(from, to);
-  }
-
-  void remove(const std::string& path) override {
-    inner_->remove(path);
-  }
-
-  std::vector<std::string> list(const std::string& directory) const override {
-    return inner_->list(directory);
-  }
-
-  void sync_directory(const std::string& directory) override {
-    inner_->sync_directory(directory);
-  }
-
-  void make_directory(const std::string& path) override {
-    inner_->make_directory(path);
-  }
-
-  std::unique_ptr<storage::directory_lock> lock_directory(const std::string& directory) override {
-    return inner_->lock_directory(directory);
+    return std::make_unique<measured_file>(guarded_file_system::open(path, mode), meter_);
   }
 
 private:
-  std::shared_ptr<storage::file_system> inner_;
   meter meter_;
 };
 
 } // namespace
 
 std::shared_ptr<storage::file_system> measure(std::shared_ptr<storage::file_system> files,
+                                              std::shared_ptr<const storage::pinned_paths> pins,
                                               meter with) {
-  return std::make_shared<measured_file_system>(std::move(files), std::move(with));
+  return std::make_shared<measured_file_system>(std::move(files), std::move(pins), std::move(with));
 }
 
 } // namespace troupe::metrics

@@ -1,15 +1,16 @@
 #pragma once
 
 #include "actors/runtime/counters/meter.hpp"
-#include "storage/fs/file_system.hpp"
+#include "storage/fs/guarded_file_system.hpp"
 
 #include <memory>
 
 namespace troupe::metrics {
 
-/// A file system that counts the bytes written to the files opened through it and how long they
-/// take to be on disk. Otherwise it does what `files` does.
+/// Returns a `guarded_file_system` that counts the bytes written to its files, and how long they
+/// take to be on disk.
 std::shared_ptr<storage::file_system> measure(std::shared_ptr<storage::file_system> files,
+                                              std::shared_ptr<const storage::pinned_paths> pins,
                                               meter with);
 
 } // namespace troupe::metrics
