@@ -53,6 +53,15 @@ std::optional<std::string> read_checked_file(file_system& files, const std::stri
   return bytes.substr(head);
 }
 
+std::optional<std::string> read_intact_file(file_system& files, const std::string& directory,
+                                            const std::string& name) try {
+  return read_checked_file(files, directory, name);
+} catch (const storage_error& failure) {
+  if (failure.code() != errc::data_damaged)
+    throw;
+  return std::nullopt;
+}
+
 void remove_whole_file(file_system& files, const std::string& directory, const std::string& name) {
   if (!holds_name(files, directory, name))
     return;

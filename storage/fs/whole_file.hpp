@@ -30,6 +30,10 @@ std::string with_checksum(std::string_view content);
 std::optional<std::string> read_checked_file(file_system& files, const std::string& directory,
                                              const std::string& name);
 
+/// As `read_checked_file`, but a damaged file counts as missing.
+std::optional<std::string> read_intact_file(file_system& files, const std::string& directory,
+                                            const std::string& name);
+
 /// Removes a file if it exists. The removal is durable on return.
 void remove_whole_file(file_system& files, const std::string& directory, const std::string& name);
 

@@ -2,7 +2,6 @@
 
 #include "messages/feature_commands.hpp"
 #include "storage/fs/whole_file.hpp"
-#include "storage/storage_error.hpp"
 
 namespace troupe {
 
@@ -13,15 +12,8 @@ constexpr const char* file_name = "bootstrap-id";
 } // namespace
 
 bootstrap_id read_bootstrap_id(storage::file_system& files, const std::string& directory) {
-  try {
-    const auto bytes = storage::read_checked_file(files, directory, file_name);
-    if (bytes && bytes->size() == sizeof(bootstrap_id))
-      return {number_at(*bytes, 0)};
-  } catch (const storage::storage_error& failure) {
-    if (failure.code() != errc::data_damaged)
-      throw;
-  }
-  return {};
+  const auto bytes = storage::read_intact_file(files, directory, file_name);
+  return {bytes && bytes->size() == sizeof(bootstrap_id) ? number_at(*bytes, 0) : 0};
 }
 
 void write_bootstrap_id(storage::file_system& files, const std::string& directory,

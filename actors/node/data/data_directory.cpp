@@ -157,9 +157,7 @@ data_directory::data_directory(storage::file_system& files, std::string path)
 
 std::optional<data_identity> data_directory::identity() const {
   auto names = files_.list(path_);
-  auto has = [&](const char* name) {
-    return std::find(names.begin(), names.end(), name) != names.end();
-  };
+  const auto has = [&](const char* name) { return std::ranges::contains(names, name); };
   if (has(restoring_name))
     throw storage_error{errc::data_damaged,
                         path_

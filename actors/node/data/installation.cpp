@@ -55,10 +55,7 @@ void installation::decide(entry_id at) {
 
 void installation::withdraw(const storage::storage_error& failure) {
   try {
-    if (!storage::holds_name(files_, directory_, marker_name))
-      return;
-    files_.remove(marker_path());
-    files_.sync_directory(directory_);
+    storage::remove_whole_file(files_, directory_, marker_name);
   } catch (const storage::storage_error&) {
     throw std::runtime_error{
       std::string{"failed to cancel a snapshot install; the next start completes or discards it: "}

@@ -51,16 +51,8 @@ void note_members(storage::file_system& files, const std::string& directory,
 std::optional<known_members> noted_members(storage::file_system& files,
                                            const std::string& directory) {
   record::KnownMembers stored;
-  try {
-    const auto bytes = storage::read_checked_file(files, directory, members_name);
-    if (!bytes || !stored.ParseFromString(*bytes))
-      return std::nullopt;
-  } catch (const storage::storage_error& failure) {
-    if (failure.code() != errc::data_damaged)
-      throw;
-    return std::nullopt;
-  }
-  return decode(stored);
+  const auto bytes = storage::read_intact_file(files, directory, members_name);
+  return bytes && stored.ParseFromString(*bytes) ? decode(stored) : std::nullopt;
 }
 
 void check_not_removed(const configuration& known, member_id own, const std::string& directory) {

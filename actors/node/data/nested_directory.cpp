@@ -45,14 +45,11 @@ std::string origin_of(const fs::path& directory) {
            : fmt::format("troupe-in-use-1 inode {}", found.stx_ino);
 }
 
-bool was_replaced(storage::file_system& files, const fs::path& data_dir) try {
+/// A restore overwrites the marker in place, so a damaged one counts as another directory's.
+bool was_replaced(storage::file_system& files, const fs::path& data_dir) {
   const auto outer = outer_of(data_dir);
   return fs::exists(outer / in_use_name)
-         && storage::read_checked_file(files, outer.string(), in_use_name) != origin_of(data_dir);
-} catch (const storage::storage_error& failure) {
-  if (failure.code() != errc::data_damaged)
-    throw;
-  return true; // A restore overwrites it in place.
+         && storage::read_intact_file(files, outer.string(), in_use_name) != origin_of(data_dir);
 }
 
 /// Grows while files are copied into the directory.

@@ -76,10 +76,7 @@ void quarantine::deactivate(std::uint32_t rebuilds) {
 }
 
 void quarantine::forget() {
-  if (!storage::holds_name(files_, directory_, file_name))
-    return;
-  files_.remove(directory_ + "/" + file_name);
-  files_.sync_directory(directory_);
+  storage::remove_whole_file(files_, directory_, file_name);
 }
 
 void quarantine::write(const quarantine_record& what) {

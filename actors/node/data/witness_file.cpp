@@ -16,19 +16,15 @@ constexpr const char* witness_file_name = "witness";
 } // namespace
 
 std::optional<witness_memory> read_witness_file(storage::file_system& files,
-                                                const std::string& directory) try {
+                                                const std::string& directory) {
   std::istringstream text{
-    storage::read_checked_file(files, directory, witness_file_name).value_or("")};
+    storage::read_intact_file(files, directory, witness_file_name).value_or("")};
   text.imbue(std::locale::classic());
   std::string line;
   witness_position position;
   std::getline(text, line) >> position.term >> position.revision;
   const auto record = decode_witness_record(line);
   return record ? std::optional{witness_memory{*record, position}} : std::nullopt;
-} catch (const storage::storage_error& failure) {
-  if (failure.code() != errc::data_damaged)
-    throw;
-  return std::nullopt;
 }
 
 void write_witness_file(storage::file_system& files, const std::string& directory,
