@@ -1,5 +1,6 @@
 #include "actors/net/origin_check.hpp"
 
+#include "actors/net/resolver.hpp"
 #include "actors/net/reverse_lookup.hpp"
 
 #include <algorithm>
@@ -8,7 +9,6 @@
 #include <cerrno>
 #include <chrono>
 #include <cstdint>
-#include <netdb.h>
 #include <netinet/in.h>
 #include <string_view>
 #include <sys/eventfd.h>
@@ -21,10 +21,6 @@
 namespace troupe::peer {
 
 namespace {
-
-bool contains(const std::vector<std::string>& all, const std::string& one) {
-  return std::ranges::find(all, one) != all.end();
-}
 
 bool matches(std::string_view host, std::string_view pattern) {
   return pattern.starts_with("*.") ? host.ends_with(pattern.substr(1)) : host == pattern;
@@ -41,17 +37,12 @@ std::string address_text(const sockaddr& address) {
 }
 
 std::vector<std::string> addresses_of(const std::string& name) {
-  addrinfo hints{};
-  hints.ai_socktype = SOCK_STREAM;
-  addrinfo* found = nullptr;
   // A zero byte would cut the name short, to one that the CA did not certify.
-  if (name.find('\0') != std::string::npos
-      || getaddrinfo(name.c_str(), nullptr, &hints, &found) != 0)
+  if (name.contains('\0'))
     return {};
-  std::unique_ptr<addrinfo, decltype(&freeaddrinfo)> owner{found, freeaddrinfo};
   std::vector<std::string> result;
-  for (auto* at = found; at; at = at->ai_next)
-    result.push_back(address_text(*at->ai_addr));
+  for (std::string unused; const auto& found : look_up({name, 0}, unused))
+    result.push_back(address_text(reinterpret_cast<const sockaddr&>(found.bytes)));
   return result;
 }
 
@@ -62,7 +53,8 @@ name_service system_names() {
 }
 
 bool names_address(const tls::certificate_names& names, const std::string& address) {
-  return (names.addresses.empty() && names.hosts.empty()) || contains(names.addresses, address);
+  return (names.addresses.empty() && names.hosts.empty())
+         || std::ranges::contains(names.addresses, address);
 }
 
 bool belongs_to(const tls::certificate_names& names, const std::string& address,
@@ -74,7 +66,7 @@ bool belongs_to(const tls::certificate_names& names, const std::string& address,
   // What an address leads to is asked last: where nobody serves that it takes longer than the other
   // end waits.
   if (std::ranges::any_of(names.hosts, [&](const auto& host) {
-        return !host.starts_with("*.") && contains(system.addresses_of(host), address);
+        return !host.starts_with("*.") && std::ranges::contains(system.addresses_of(host), address);
       }))
     return true;
   const auto found = system.names_of(address);
