@@ -4,41 +4,27 @@
 #include "actors/net/tls/certificate_files.hpp"
 #include "actors/net/tls/tls_error.hpp"
 #include "actors/runtime/log/log.hpp"
+#include "storage/fs/text_file.hpp"
 
 #include <algorithm>
-#include <array>
 #include <cctype>
-#include <cerrno>
-#include <cstdio>
-#include <cstring>
 #include <sys/stat.h>
+#include <system_error>
 
 namespace troupe::dial {
 
 namespace {
 
-/// Reports errno in etcdctl's wording.
-[[noreturn]] void fail_file(const std::string& action, const std::string& path) {
-  std::string reason = std::strerror(errno);
+/// Reports errors in etcdctl's wording.
+std::string read_pem_file(const std::string& path) try {
+  return read_small_file(path, 16);
+} catch (const std::system_error& failure) {
+  auto reason = failure.code().message();
   reason[0] = static_cast<char>(std::tolower(static_cast<unsigned char>(reason[0])));
-  throw bad_tls_file(action + " " + path + ": " + reason);
-}
-
-std::string read_pem_file(const std::string& path) {
-  constexpr std::size_t max_bytes = 16 << 20;
-  const std::unique_ptr<FILE, int (*)(FILE*)> file{std::fopen(path.c_str(), "re"), std::fclose};
-  if (file == nullptr)
-    fail_file("open", path);
-  std::string result;
-  std::array<char, 4096> buffer{};
-  while (const auto count = std::fread(buffer.data(), 1, buffer.size(), file.get())) {
-    result.append(buffer.data(), count);
-    if (result.size() > max_bytes)
-      throw bad_tls_file("read " + path + ": larger than 16 MiB");
-  }
-  if (std::ferror(file.get()) != 0)
-    fail_file("read", path);
-  return result;
+  const auto* action = failure.code() == std::errc::is_a_directory ? "read " : "open ";
+  throw bad_tls_file(action + path + ": " + reason);
+} catch (const std::range_error&) {
+  throw bad_tls_file("read " + path + ": larger than 16 MiB");
 }
 
 /// Reads a file and parses it with one of the `tls::parse_` functions. `flag` precedes the path in
