@@ -452,7 +452,7 @@ version_totals rocksdb_engine::stored_versions() const {
 
 version_totals rocksdb_engine::live_versions(std::int64_t at) const {
   version_totals totals;
-  latest_->visit_uncached(at, [&](std::string_view key, std::string_view value) {
+  latest_->visit_uncached({}, std::nullopt, at, [&](std::string_view key, std::string_view value) {
     totals += {1, key.size() + value.size()};
     return !db_->cancel_compactions;
   });

@@ -42,11 +42,6 @@ public:
   found visit_uncached(std::string_view begin, std::optional<std::string_view> end, std::int64_t at,
                        const shower& show) const override;
 
-  /// The same over all keys.
-  void visit_uncached(std::int64_t at, const shower& show) const {
-    visit_uncached({}, std::nullopt, at, show);
-  }
-
 private:
   class walker;
 
