@@ -1,6 +1,7 @@
 #include "actors/relay/relay_core.hpp"
 
 #include "actors/client/transport/call_status.hpp"
+#include "actors/client/transport/connection.hpp"
 #include "actors/grpc/status_table.hpp"
 #include "actors/relay/relay_path.hpp"
 #include "messages/proto/rpc.pb.h"
@@ -26,11 +27,6 @@ with_safe_token(std::shared_ptr<const call_metadata> metadata) {
   auto result = std::make_shared<call_metadata>(*metadata);
   result->token = "invalid";
   return result;
-}
-
-template <class Message>
-bool parse_body(const call_event& event, Message& message) {
-  return message.ParseFromArray(event.body.view().data(), static_cast<int>(event.body.size()));
 }
 
 /// Go's client shows only two kinds of errors: "no leader", and those that it does not retry.
@@ -95,7 +91,8 @@ void relay_core::set_state(std::string problem, bool has_watch_service, relay_ou
 // A serializable probe asks whether the process is alive, which does not depend on the upstream.
 rpc_answer relay_core::answer_page_probe(const call_event& probe) const {
   etcdserverpb::RangeRequest request;
-  const bool is_liveness = parse_body(probe, request) && request.serializable();
+  const bool is_liveness =
+    clients::connection::parse(probe.body, request) && request.serializable();
   return is_liveness || problem_.empty() ? reply_with(probe.call, {}) : unhealthy(probe.call);
 }
 

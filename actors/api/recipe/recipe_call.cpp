@@ -30,13 +30,9 @@ bool failure::passes() const {
   case errc::unhealthy:
   case errc::canceled:
   case errc::deadline_exceeded:
-  case errc::timeout:
-  case errc::timeout_leader_failure:
-  case errc::timeout_connection_lost:
-  case errc::timeout_waiting_for_apply:
     return true;
   default:
-    return false;
+    return leaves_open();
   }
 }
 

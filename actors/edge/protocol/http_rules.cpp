@@ -14,9 +14,7 @@ namespace troupe {
 
 namespace {
 
-bool contains(const std::vector<std::string>& list, std::string_view one) {
-  return std::ranges::find(list, one) != list.end();
-}
+using std::ranges::contains;
 
 /// `Host` without its port; what is neither "name:port" nor "[address]:port" is taken as it is, as
 /// Go's net.SplitHostPort leaves it.

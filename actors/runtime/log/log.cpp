@@ -33,12 +33,10 @@ std::string json_text(std::string_view text) {
 }
 
 std::string to_json(const value& x) {
-  if (auto* span = std::get_if<std::chrono::nanoseconds>(&x))
-    return json_text(show(*span));
   return std::visit(
     [](const auto& content) {
       if constexpr (std::same_as<std::decay_t<decltype(content)>, std::chrono::nanoseconds>)
-        return std::string{};
+        return json_text(show(content));
       else
         return json(content).dump(-1, ' ', false, json::error_handler_t::replace);
     },
