@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <map>
 #include <nlohmann/json.hpp>
+#include <ranges>
 #include <stdexcept>
 #include <utility>
 #include <vector>
@@ -164,13 +165,9 @@ std::shared_ptr<const jwt_codec> make_jwt_codec(std::string_view auth_token_opti
   const auto private_file = take_option(options, "priv-key");
   const auto public_file = take_option(options, "pub-key");
   const auto ttl = parse_ttl(take_option(options, "ttl"));
-  if (!options.empty()) {
-    std::vector<std::string> names;
-    names.reserve(options.size());
-    for (const auto& option : options)
-      names.push_back(option.first);
-    log::warn("unknown JWT options", {{"keys", std::move(names)}});
-  }
+  if (!options.empty())
+    log::warn("unknown JWT options",
+              {{"keys", std::ranges::to<std::vector>(std::views::keys(options))}});
   return std::make_shared<const jwt_codec>(
     std::make_shared<const jwt_key>(method, private_file, public_file), ttl);
 }

@@ -6,6 +6,7 @@
 #include "messages/proto/record.pb.h"
 
 #include <algorithm>
+#include <ranges>
 #include <utility>
 
 namespace troupe::lease {
@@ -198,11 +199,7 @@ std::vector<lease_id> lease_core::list() const {
   for (const auto& [id, of] : leases_)
     all.push_back({leads_ ? of.deadline : time_point{}, id});
   std::sort(all.begin(), all.end(), [](const timer& a, const timer& b) { return later(b, a); });
-  std::vector<lease_id> result;
-  result.reserve(all.size());
-  for (const auto& one : all)
-    result.push_back(one.of);
-  return result;
+  return {std::from_range, std::views::transform(all, &timer::of)};
 }
 
 // -- the applied state

@@ -10,8 +10,7 @@
 #include <algorithm>
 #include <caf/send.hpp>
 #include <chrono>
-#include <cinttypes>
-#include <cstdio>
+#include <fmt/format.h>
 #include <iterator>
 #include <string>
 #include <string_view>
@@ -30,10 +29,9 @@ constexpr std::size_t bulk_expiry = 100;
 void log_not_revoked(const std::vector<lease_id>& leases, std::string_view error) {
   if (leases.empty())
     return;
-  char id[17];
-  std::snprintf(id, sizeof id, "%016" PRIx64, static_cast<std::uint64_t>(leases.front().value));
+  const auto id = fmt::format("{:016x}", static_cast<std::uint64_t>(leases.front().value));
   log::warn("failed to revoke lease",
-            {{"lease-id", std::string{id}}, {"leases", leases.size()}, {"error", error}});
+            {{"lease-id", id}, {"leases", leases.size()}, {"error", error}});
 }
 
 void log_failed_calls(const std::vector<rpc_answer>& answers) {

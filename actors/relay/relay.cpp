@@ -11,6 +11,7 @@
 
 #include <future>
 #include <mutex>
+#include <ranges>
 #include <stdexcept>
 #include <system_error>
 #include <thread>
@@ -129,10 +130,7 @@ bool relay::await_ready(std::chrono::milliseconds timeout) const {
 }
 
 std::vector<std::string> relay::endpoints() const {
-  std::vector<std::string> result;
-  for (const auto& address : parts_->config.listen_client)
-    result.push_back(url_of(address));
-  return result;
+  return {std::from_range, std::views::transform(parts_->config.listen_client, url_of)};
 }
 
 std::vector<listen_address> relay::client_addresses() const {

@@ -6,6 +6,7 @@
 #include <bit>
 #include <cstring>
 #include <optional>
+#include <ranges>
 #include <utility>
 
 namespace troupe::etcd {
@@ -106,11 +107,7 @@ bbolt_reader::bbolt_reader(const std::string& path) : file_(path), meta_(checked
 }
 
 std::vector<std::string> bbolt_reader::bucket_names() const {
-  std::vector<std::string> names;
-  names.reserve(buckets_.size());
-  for (const auto& [name, header] : buckets_)
-    names.push_back(name);
-  return names;
+  return {std::from_range, std::views::keys(buckets_)};
 }
 
 bbolt_reader::cursor bbolt_reader::open(std::string_view bucket) const {

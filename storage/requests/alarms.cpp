@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <boost/endian/conversion.hpp>
+#include <ranges>
 #include <string>
 
 namespace troupe::apply {
@@ -101,10 +102,7 @@ raised_alarms alarm_table::raised() const {
 }
 
 std::set<std::pair<std::int32_t, std::uint64_t>> alarm_table::all() const {
-  std::set<key> result;
-  for (const auto& [which, by_quota] : by_quota_)
-    result.insert(which);
-  return result;
+  return {std::from_range, std::views::keys(by_quota_)};
 }
 
 std::vector<member_id> alarm_table::full_members() const {

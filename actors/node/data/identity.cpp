@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <array>
 #include <boost/endian/conversion.hpp>
+#include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <openssl/evp.h>
 
 namespace troupe {
@@ -23,11 +25,7 @@ std::uint64_t first_bytes_of_sha1(std::string_view bytes) {
 
 member_id derive_member_id(std::vector<std::string> peer_urls, std::string_view cluster_token) {
   std::sort(peer_urls.begin(), peer_urls.end());
-  std::string bytes;
-  for (const auto& url : peer_urls)
-    bytes += url;
-  bytes += cluster_token;
-  return {first_bytes_of_sha1(bytes)};
+  return {first_bytes_of_sha1(fmt::format("{}{}", fmt::join(peer_urls, ""), cluster_token))};
 }
 
 const std::vector<std::string>& listed_peer_urls(const node_config& config) {

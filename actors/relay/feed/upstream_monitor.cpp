@@ -2,8 +2,8 @@
 
 #include <algorithm>
 #include <chrono>
+#include <fmt/format.h>
 #include <functional>
-#include <sstream>
 
 namespace troupe::relays {
 
@@ -127,10 +127,9 @@ void upstream_monitor::check_cluster(const etcdserverpb::ResponseHeader& header)
   // etcd's grpc-proxy may send an empty header.
   if (succeeded_ == 0 || header.cluster_id() == 0 || header.cluster_id() == header_.cluster_id())
     return;
-  std::ostringstream text;
-  text << std::hex << "the upstream cluster was replaced: its cluster ID changed from "
-       << header_.cluster_id() << " to " << header.cluster_id();
-  mismatch_ = text.str();
+  mismatch_ =
+    fmt::format("the upstream cluster was replaced: its cluster ID changed from {:x} to {:x}",
+                header_.cluster_id(), header.cluster_id());
 }
 
 void upstream_monitor::note(const etcdserverpb::ResponseHeader& header) {
