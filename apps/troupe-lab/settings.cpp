@@ -3,10 +3,9 @@
 #include "actors/cli/flag_parser.hpp"
 #include "actors/cli/value_text.hpp"
 #include "actors/sim/core/timeline.hpp"
+#include "storage/fs/text_file.hpp"
 
 #include <algorithm>
-#include <fstream>
-#include <iterator>
 #include <sstream>
 #include <thread>
 #include <tuple>
@@ -138,12 +137,10 @@ std::set<sim::fault_kind> read_kinds(const std::string& text) {
   return result;
 }
 
-sim::fault_script read_script(const std::string& path) {
-  std::ifstream file{path};
-  if (!file)
-    refuse("--script: cannot read " + path);
-  const std::string text{std::istreambuf_iterator<char>{file}, {}};
-  return sim::parse_faults(text);
+sim::fault_script read_script(const std::string& path) try {
+  return sim::parse_faults(read_text_file(path));
+} catch (const std::runtime_error& error) {
+  refuse("--script: cannot read " + path + ": " + error.what());
 }
 
 std::vector<std::uint32_t> read_priorities(const std::string& text) {

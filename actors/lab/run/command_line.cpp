@@ -5,16 +5,14 @@
 #include "actors/lab/run/campaign.hpp"
 #include "actors/lab/run/replay.hpp"
 #include "actors/runtime/text/go_duration.hpp"
+#include "storage/fs/text_file.hpp"
 
 #include <algorithm>
-#include <cerrno>
 #include <filesystem>
 #include <fmt/format.h>
-#include <fstream>
 #include <iostream>
 #include <limits>
 #include <sstream>
-#include <system_error>
 #include <tuple>
 
 namespace troupe::lab::detail {
@@ -203,17 +201,10 @@ std::set<std::string> read_switches(const definition& experiment, const flag_val
   return result;
 }
 
-std::string read_script_file(const std::string& path) {
-  constexpr std::size_t max_bytes = 1 << 20;
-  std::ifstream file{path};
-  std::string text(max_bytes + 1, '\0');
-  file.read(text.data(), static_cast<std::streamsize>(text.size()));
-  if (!file.is_open() || file.bad())
-    throw std::system_error{errno, std::generic_category(), "cannot read " + path};
-  if (!file.eof())
-    throw usage_error{"the script " + path + " is larger than 1 MiB"};
-  text.resize(static_cast<std::size_t>(file.gcount()));
-  return text;
+std::string read_script_file(const std::string& path) try {
+  return read_text_file(path);
+} catch (const std::runtime_error& error) {
+  throw usage_error{"cannot read " + path + ": " + error.what()};
 }
 
 std::chrono::milliseconds flag_duration(const flag_values& values, const std::string& flag,

@@ -3,13 +3,12 @@
 #include "actors/cli/flag_parser.hpp"
 #include "actors/sim/core/script_text.hpp"
 #include "actors/sim/core/timeline.hpp"
+#include "storage/fs/text_file.hpp"
 
 #include <algorithm>
 #include <cstdio>
 #include <filesystem>
 #include <fmt/format.h>
-#include <fstream>
-#include <iterator>
 #include <tuple>
 #include <unistd.h>
 
@@ -87,15 +86,12 @@ std::vector<fault_kind> kinds_of(const std::string& text) {
 }
 
 fault_script script_of(const std::string& text) try {
-  if (!text.starts_with('@'))
-    return parse_script(text);
-  std::ifstream file{text.substr(1)};
-  if (file.peek(); !file)
-    throw std::system_error{errno, std::generic_category(),
-                            fmt::format("cannot read {:?}", text.substr(1))};
-  return parse_script(std::string{std::istreambuf_iterator<char>{file}, {}});
-} catch (const std::exception& error) {
+  return parse_script(text.starts_with('@') ? read_text_file(text.substr(1)) : text);
+} catch (const std::invalid_argument& error) {
   throw cli::usage_error{std::string{"--script: "} + error.what()};
+} catch (const std::runtime_error& error) {
+  throw cli::usage_error{
+    fmt::format("--script: cannot read {:?}: {}", text.substr(1), error.what())};
 }
 
 cli::flag_values values_of(std::span<const std::string> arguments) try {

@@ -52,7 +52,7 @@ TEST(lab_settings, what_is_wrong_is_told_with_what_would_be_right) {
   EXPECT_EQ(refusal({"run", "--bug", "typo"}).substr(0, 18), "unknown bug 'typo'");
   EXPECT_EQ(refusal({"run", "--faults", "rain"}).substr(0, 20), "unknown fault 'rain'");
   EXPECT_EQ(refusal({"run", "--script", "/nowhere/at/all"}),
-            "--script: cannot read /nowhere/at/all");
+            "--script: cannot read /nowhere/at/all: No such file or directory");
   EXPECT_EQ(refusal({"run", "--faults", "open_load"}),
             "--faults cannot draw open_load; use --overload or --script");
   EXPECT_EQ(refusal({"bugs", "all"}), "'troupe-lab bugs' takes no flags, not 'all'");
