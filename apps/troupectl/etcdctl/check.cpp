@@ -2,8 +2,8 @@
 #include "apps/troupectl/etcdctl/commands.hpp"
 #include "apps/troupectl/etcdctl/kv_requests.hpp"
 #include "apps/troupectl/etcdctl/load.hpp"
-#include "apps/troupectl/etcdctl/resident_memory.hpp"
 #include "apps/troupectl/text/go_text.hpp"
+#include "apps/troupectl/transfer/metrics_page.hpp"
 
 #include <array>
 #include <fmt/format.h>
@@ -132,11 +132,19 @@ bool judge(const load_result& got, std::int64_t rate, std::ostream& out) {
   return pass && fast && prompt && steady;
 }
 
+/// Returns the resident memory of the first endpoint in bytes, or prints why not and returns 0.
 double memory_now(context& it) {
-  auto memory = resident_memory_of(it.connection());
-  if (!memory.problem.empty())
-    it.out << memory.problem << '\n';
-  return memory.bytes;
+  const auto& options = it.connection();
+  try {
+    const auto page =
+      fetch_page(options.addresses().at(0), options.credentials, std::chrono::seconds{10});
+    if (const auto bytes = metric_value(page, "process_resident_memory_bytes"))
+      return *bytes;
+    it.out << "could not find: process_resident_memory_bytes\n";
+  } catch (const std::runtime_error& error) {
+    it.out << "fetch error: " << error.what() << '\n';
+  }
+  return 0;
 }
 
 } // namespace

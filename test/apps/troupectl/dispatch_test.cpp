@@ -1,7 +1,7 @@
 #include "apps/troupectl/command_line/exit.hpp"
 #include "apps/troupectl/completion.hpp"
 #include "apps/troupectl/dispatch.hpp"
-#include "apps/troupectl/etcdctl/resident_memory.hpp"
+#include "apps/troupectl/transfer/metrics_page.hpp"
 
 #include <gmock/gmock.h>
 #include <set>
@@ -195,11 +195,11 @@ TEST(Completion, KnowsThreeShells) {
 }
 
 TEST(ResidentMemory, IsReadFromAPageOfMetrics) {
-  EXPECT_EQ(resident_memory_in("# HELP process_resident_memory_bytes x\n"
-                               "process_resident_memory_bytes 2.5e+06\nother 1\n")
-              .bytes,
+  EXPECT_EQ(metric_value("# HELP process_resident_memory_bytes x\n"
+                         "process_resident_memory_bytes 2.5e+06\nother 1\n",
+                         "process_resident_memory_bytes"),
             2.5e6);
-  EXPECT_THAT(resident_memory_in("other 1\n").problem, HasSubstr("could not find"));
+  EXPECT_EQ(metric_value("other 1\n", "process_resident_memory_bytes"), std::nullopt);
 }
 
 } // namespace
