@@ -59,23 +59,7 @@ bool is_progress(const rpc_answer& answer, const WatchResponse& response) {
 } // namespace
 
 bool bug_ways::bends_messages() const {
-  switch (bug_) {
-  case planted_bug::commit_on_receipt:
-  case planted_bug::commit_with_minority:
-  case planted_bug::count_old_terms:
-  case planted_bug::vote_twice:
-  case planted_bug::count_refusals:
-  case planted_bug::count_pre_votes:
-  case planted_bug::obey_old_leader:
-  case planted_bug::reuse_read_id:
-  case planted_bug::stretch_lease:
-  case planted_bug::heed_removed:
-  case planted_bug::pace_by_leader:
-  case planted_bug::stay_throttled:
-    return true;
-  default:
-    return false;
-  }
+  return bug_ != planted_bug::none;
 }
 
 log_index bug_ways::matched_by(node_number leader, term_t term, unsigned others) const {
