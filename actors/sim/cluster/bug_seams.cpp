@@ -8,6 +8,7 @@
 #include <algorithm>
 #include <caf/send.hpp>
 #include <chrono>
+#include <functional>
 #include <random>
 #include <utility>
 #include <vector>
@@ -75,21 +76,6 @@ raft::applier_handle::behavior_type eager_applier(raft::applier_handle::pointer 
   };
 }
 
-/// One command in two hundred has no effect.
-raft::applier_handle::behavior_type lazy_applier(raft::applier_handle::pointer self,
-                                                 const core_actors& core, std::uint64_t seed) {
-  self->link_to(core.member);
-  return {
-    [=, real = core.applier, random = std::make_shared<std::mt19937_64>(seed)](committed& news) {
-      for (auto& each : news.entries)
-        if (each.kind == entry_kind::command && (*random)() % 200 == 0)
-          each.kind = entry_kind::term_start;
-      caf::anon_send(real, std::move(news));
-    },
-    [=, real = core.applier](const propose_refused& refused) { caf::anon_send(real, refused); },
-  };
-}
-
 /// Makes a command look as if the node itself had sent it.
 blob as_trusted(const blob& payload) {
   auto what = decode_command(payload).value();
@@ -136,7 +122,7 @@ blob without_token(const blob& payload) {
 /// Passes each command of the first `batches` after a start through `edit`.
 raft::applier_handle::behavior_type editing_applier(raft::applier_handle::pointer self,
                                                     const core_actors& core,
-                                                    blob (*edit)(const blob&),
+                                                    const std::function<void(entry&)>& edit,
                                                     std::size_t batches) {
   self->link_to(core.member);
   return {
@@ -144,7 +130,7 @@ raft::applier_handle::behavior_type editing_applier(raft::applier_handle::pointe
       const bool edits = seen++ < batches;
       for (auto& each : news.entries)
         if (edits && each.kind == entry_kind::command)
-          each.payload = edit(each.payload);
+          edit(each);
       caf::anon_send(real, std::move(news));
     },
     [=, real = core.applier](const propose_refused& refused) { caf::anon_send(real, refused); },
@@ -334,7 +320,8 @@ std::shared_ptr<const clock> clock_of(planted_bug bug, std::shared_ptr<const clo
 
 core_seams seams_of(planted_bug bug, caf::actor_system& system, std::uint64_t seed) {
   core_seams seams;
-  const auto edit_commands = [&](blob (*edit)(const blob&), std::size_t batches = SIZE_MAX) {
+  const auto edit_commands = [&](const std::function<void(entry&)>& edit,
+                                 std::size_t batches = SIZE_MAX) {
     seams.around_member = [=, &system](const core_actors& core, raft::handles& known) {
       known.applier = system.spawn(editing_applier, core, edit, batches);
     };
@@ -396,21 +383,22 @@ core_seams seams_of(planted_bug bug, caf::actor_system& system, std::uint64_t se
     seams.around_member = [](const core_actors&, raft::handles& known) { known.sample_store = {}; };
     break;
   case planted_bug::skip_apply:
-    seams.around_member = [=, &system](const core_actors& core, raft::handles& known) {
-      known.applier = system.spawn(lazy_applier, core, seed);
-    };
+    edit_commands([random = std::mt19937_64{seed}](entry& each) mutable {
+      if (random() % 200 == 0)
+        each.kind = entry_kind::term_start;
+    });
     break;
   case planted_bug::skip_apply_check:
-    edit_commands(&as_trusted);
+    edit_commands([](entry& each) { each.payload = as_trusted(each.payload); });
     break;
   case planted_bug::ignore_verdicts:
-    edit_commands(&without_verdicts);
+    edit_commands([](entry& each) { each.payload = without_verdicts(each.payload); });
     break;
   case planted_bug::lose_author:
-    edit_commands(&without_txn_stamp);
+    edit_commands([](entry& each) { each.payload = without_txn_stamp(each.payload); });
     break;
   case planted_bug::lose_logins:
-    edit_commands(&without_token, 1);
+    edit_commands([](entry& each) { each.payload = without_token(each.payload); }, 1);
     break;
   case planted_bug::skip_read_check:
     seams.around_service = [&system](const core_actors&, service::service_peers& known) {
