@@ -126,24 +126,13 @@ std::optional<kv_result> read_txn(std::string_view body) {
 }
 
 wire_call single(const kv_call& call) {
-  const auto& from = call.success.front();
-  switch (from.kind) {
-  case kv_request::type::range: {
-    RangeRequest request;
-    fill(request, from, call.serializable);
-    return {rpc_method::kv_range, request.SerializeAsString()};
-  }
-  case kv_request::type::put: {
-    PutRequest request;
-    fill(request, from);
-    return {rpc_method::kv_put, request.SerializeAsString()};
-  }
-  case kv_request::type::delete_range:
-    break;
-  }
-  DeleteRangeRequest request;
-  fill(request, from);
-  return {rpc_method::kv_delete_range, request.SerializeAsString()};
+  RequestOp op;
+  fill(op, call.success.front(), call.serializable);
+  if (op.has_request_range())
+    return {rpc_method::kv_range, op.request_range().SerializeAsString()};
+  if (op.has_request_put())
+    return {rpc_method::kv_put, op.request_put().SerializeAsString()};
+  return {rpc_method::kv_delete_range, op.request_delete_range().SerializeAsString()};
 }
 
 } // namespace
