@@ -6,6 +6,8 @@
 #include "storage/fs/text_file.hpp"
 
 #include <algorithm>
+#include <fmt/format.h>
+#include <ranges>
 #include <sstream>
 #include <thread>
 #include <tuple>
@@ -18,16 +20,12 @@ namespace {
   throw cli::usage_error(text);
 }
 
-std::string kind_list() {
-  std::string all;
-  for (auto kind : sim::all_fault_kinds())
-    all += (all.empty() ? "" : ", ") + std::string{sim::name(kind)};
-  return all;
-}
-
 std::span<const cli::flag> run_flags() {
   static const auto faults =
-    "Kinds of faults to inject: 'all', 'none', or a comma-separated list of: " + kind_list() + ".";
+    fmt::format("Kinds of faults to inject: 'all', 'none', or a comma-separated list of: {}.",
+                fmt::join(sim::all_fault_kinds()
+                            | std::views::transform([](auto kind) { return sim::name(kind); }),
+                          ", "));
   static const cli::flag flags[] = {
     cli::value_flag("nodes", "N", "Number of members in the cluster, from 1 to 9.", "3"),
     cli::value_flag("seeds", "FIRST-LAST",

@@ -7,7 +7,6 @@
 #include "actors/runtime/log/log.hpp"
 
 #include <algorithm>
-#include <charconv>
 #include <filesystem>
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -134,10 +133,8 @@ private:
     if (!found)
       throw launch_error{"discovery: size key not found; check --discovery-token, and put the "
                          "number of members into /_etcd/registry/<token>/_config/size"};
-    const auto text = found->value.substr(found->value.starts_with('+') ? 1 : 0);
-    std::int64_t size = 0;
-    const char* const end = text.data() + text.size();
-    if (std::from_chars(text.data(), end, size).ptr != end || size <= 0)
+    const auto size = options::parse_decimal(found->value).value_or(0);
+    if (size <= 0)
       throw launch_error{"discovery: size key is bad: \"" + found->value
                          + "\" is not a positive integer"};
     return static_cast<std::size_t>(size);

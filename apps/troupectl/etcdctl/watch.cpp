@@ -8,10 +8,12 @@
 #include "apps/troupectl/text/go_text.hpp"
 
 #include <cstdlib>
+#include <fmt/format.h>
 #include <istream>
 #include <list>
 #include <mutex>
 #include <ostream>
+#include <ranges>
 #include <thread>
 
 namespace troupe::ctl {
@@ -60,10 +62,7 @@ pb::WatchCreateRequest request_of(const watch_target& target, const flag_values&
 }
 
 std::string quoted(const std::vector<std::string>& words) {
-  std::string out;
-  for (const auto& word : words)
-    out += (out.empty() ? "" : " ") + go::quote(word);
-  return "[" + out + "]";
+  return fmt::format("[{}]", fmt::join(std::views::transform(words, go::quote), " "));
 }
 
 void run_for_each(const pb::WatchResponse& response, const std::vector<std::string>& program,

@@ -19,6 +19,7 @@
 #include <boost/algorithm/string/replace.hpp>
 #include <deque>
 #include <filesystem>
+#include <fmt/format.h>
 #include <nlohmann/json.hpp>
 #include <ostream>
 #include <set>
@@ -61,9 +62,7 @@ std::string repeated_flags(const context& it, std::initializer_list<std::string_
 
 /// The flags that differ between the members.
 std::string own_flags(const founding_member& member) {
-  std::string urls;
-  for (const auto& url : member.peer_urls)
-    urls += (urls.empty() ? "" : ",") + url;
+  const auto urls = fmt::to_string(fmt::join(member.peer_urls, ","));
   return "--name=" + shell_word(member.name) + " --initial-advertise-peer-urls=" + shell_word(urls);
 }
 
