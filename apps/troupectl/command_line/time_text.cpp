@@ -5,6 +5,7 @@
 #include "apps/troupectl/command_line/exit.hpp"
 #include "apps/troupectl/text/go_text.hpp"
 
+#include <boost/algorithm/string/replace.hpp>
 #include <ctime>
 #include <fmt/format.h>
 #include <set>
@@ -30,8 +31,7 @@ std::string take_any_of(std::string_view& text, std::string_view characters) {
 std::string with_plain_spaces(std::string_view text) {
   std::string spaced{text};
   for (const std::string_view space : {"\u00a0", "\u202f"})
-    for (auto at = spaced.find(space); at != spaced.npos; at = spaced.find(space, at))
-      spaced.replace(at, space.size(), " ");
+    boost::algorithm::replace_all(spaced, space, " ");
   std::string result;
   std::istringstream words{spaced};
   for (std::string word; words >> word;)

@@ -6,7 +6,7 @@
 #include "apps/troupectl/text/safe_text.hpp"
 
 #include <algorithm>
-#include <cctype>
+#include <boost/algorithm/string/case_conv.hpp>
 #include <ostream>
 #include <sstream>
 
@@ -241,9 +241,7 @@ int role_grant_permission(context& it) {
   require_usage(it.arguments.size() >= 3,
                 "role grant command requires role name, permission type, and "
                 "key [endkey] as its argument");
-  auto type_name = it.arguments[1];
-  std::ranges::transform(type_name, type_name.begin(),
-                         [](unsigned char c) { return static_cast<char>(std::toupper(c)); });
+  const auto type_name = boost::to_upper_copy(it.arguments[1]);
   auto type = authpb::Permission::READ;
   require_usage(authpb::Permission::Type_Parse(type_name, &type),
                 "invalid permission type: " + it.arguments[1]);

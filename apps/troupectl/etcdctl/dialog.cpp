@@ -4,6 +4,7 @@
 #include "apps/troupectl/etcdctl/kv_requests.hpp"
 #include "apps/troupectl/text/go_text.hpp"
 
+#include <boost/algorithm/string/trim.hpp>
 #include <istream>
 #include <map>
 
@@ -208,10 +209,7 @@ std::optional<std::string> read_trimmed_line(std::istream& in) {
   // A last line without its end counts as none, as in Go's ReadString.
   if (!std::getline(in, line) || in.eof())
     return std::nullopt;
-  auto first = line.find_first_not_of(blanks);
-  if (first == line.npos)
-    return std::string{};
-  return line.substr(first, line.find_last_not_of(blanks) - first + 1);
+  return boost::algorithm::trim_copy(line);
 }
 
 } // namespace troupe::ctl

@@ -4,6 +4,7 @@
 #include "apps/troupectl/text/safe_text.hpp"
 
 #include <boost/algorithm/string/join.hpp>
+#include <fmt/format.h>
 #include <iomanip>
 #include <ostream>
 
@@ -13,8 +14,7 @@ namespace {
 
 /// Go's %16x: blanks in front, as `member add` and its like have it.
 std::string padded_hex(std::uint64_t id) {
-  auto digits = go::hex(id);
-  return digits.size() < 16 ? digits.insert(0, 16 - digits.size(), ' ') : digits;
+  return fmt::format("{:16x}", id);
 }
 
 std::string permission_text(const authpb::Permission& one) {
