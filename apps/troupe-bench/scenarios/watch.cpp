@@ -51,13 +51,6 @@ void add_errors(const watch_swarm& swarm, outcome& to) {
   to.good = to.good && swarm.failed() == 0;
 }
 
-/// Puts the watched key; the value tells nothing, revisions tell the puts apart.
-class hot_put : public put_source {
-public:
-  explicit hot_put(const settings& chosen)
-      : put_source{space_of(chosen), hot_number + 1, chosen.value_size} {}
-};
-
 /// The watchers of one key, and what becomes of its puts.
 class fanout {
 public:
@@ -66,7 +59,8 @@ public:
         on_key_{static_cast<std::uint32_t>(chosen.on_key == 0 ? chosen.watchers : chosen.on_key)},
         swarm_{connect_all(loop, chosen, chosen.connections, usual_window), shape_of(chosen),
                [this](std::uint32_t watcher) { return key_of(watcher); }, ""},
-        put_{chosen}, putter_{connect_all(loop, chosen, 1, usual_window)} {
+        put_{space_, hot_number + 1, chosen.value_size},
+        putter_{connect_all(loop, chosen, 1, usual_window)} {
     number_watchers();
     swarm_.listen([this](std::uint32_t watcher, const watch_event& event, instant at) {
       take(watcher, event, at);
@@ -209,7 +203,7 @@ private:
   key_space space_;
   std::uint32_t on_key_;
   watch_swarm swarm_;
-  hot_put put_;
+  put_source put_; // of the watched key; its puts differ only in their revisions
   std::vector<connection*> putter_;
   std::uint32_t streams_ = shape_of(chosen_).streams;
   std::vector<std::uint32_t> first_places_; // in the ledger, by stream
