@@ -36,7 +36,7 @@ public:
 
 /// Keeps the engine's contract in memory, for the simulation: deterministic, no thread of its own,
 /// and with crashes at every point that the contract allows.
-class memory_engine final : public engine {
+class memory_engine : public engine {
 public:
   /// Opens the store in `directory` of `disk`, or makes it.
   /// @throws storage_error data_locked if another engine has it open; see check_format.

@@ -16,81 +16,6 @@ namespace {
 
 using storage::family;
 
-/// The product's engine in memory, unless the bug is in the engine.
-class sound_engine : public crashable_engine {
-public:
-  sound_engine(storage::memory_disk& disk, const std::string& directory)
-      : inner_(std::make_unique<storage::memory_engine>(disk, directory)) {}
-
-  void crash(std::size_t back) override {
-    inner_->crash(std::min(back, inner_->flush_points() - 1));
-  }
-
-  void flush_silently() override {
-    inner_->flush_silently();
-  }
-
-  std::unique_ptr<storage::write_batch> make_batch() const override {
-    return inner_->make_batch();
-  }
-
-  void write(storage::write_batch& batch) override {
-    inner_->write(batch);
-  }
-
-  const storage::read_view& latest() const override {
-    return inner_->latest();
-  }
-
-  std::unique_ptr<storage::read_view> snapshot() const override {
-    return inner_->snapshot();
-  }
-
-  void flush() override {
-    inner_->flush();
-  }
-
-  std::optional<std::string> durable(std::string_view meta_key) const override {
-    return inner_->durable(meta_key);
-  }
-
-  void raise_floor(std::int64_t at) override {
-    inner_->raise_floor(at);
-  }
-
-  std::int64_t floor() const override {
-    return inner_->floor();
-  }
-
-  void compact(bool data_too) override {
-    inner_->compact(data_too);
-  }
-
-  void checkpoint(const std::filesystem::path& directory) override {
-    inner_->checkpoint(directory);
-  }
-
-  std::optional<std::string> read_checkpoint(const std::filesystem::path& directory,
-                                             std::string_view meta_key) const override {
-    return inner_->read_checkpoint(directory, meta_key);
-  }
-
-  storage::engine_sizes sizes() const override {
-    return inner_->sizes();
-  }
-
-  storage::version_totals stored_versions() const override {
-    return inner_->stored_versions();
-  }
-
-  storage::version_totals live_versions(std::int64_t at) const override {
-    return inner_->live_versions(at);
-  }
-
-protected:
-  std::unique_ptr<storage::memory_engine> inner_;
-};
-
 /// Remembers what it hands on.
 class recorded_batch final : public storage::write_batch {
 public:
@@ -161,25 +86,25 @@ private:
 };
 
 /// Leaves out some of what it is to write, the same on every machine.
-class careless_engine final : public sound_engine {
+class careless_engine final : public crashable_engine {
 public:
   careless_engine(storage::memory_disk& disk, const std::string& directory, planted_bug bug)
-      : sound_engine(disk, directory), bug_(bug) {
+      : crashable_engine(disk, directory), bug_(bug) {
     if (bug == planted_bug::forget_leases)
       erase_leases();
   }
 
   std::unique_ptr<storage::write_batch> make_batch() const override {
-    return std::make_unique<recorded_batch>(inner_->make_batch());
+    return std::make_unique<recorded_batch>(memory_engine::make_batch());
   }
 
   void write(storage::write_batch& batch) override {
     const auto& changes = static_cast<recorded_batch&>(batch).changes;
-    auto kept = inner_->make_batch();
+    auto kept = memory_engine::make_batch();
     for (std::size_t i = 0; i < changes.size(); ++i)
       if (!leaves_out(changes, i))
         changes[i].repeat(*kept);
-    inner_->write(*kept);
+    memory_engine::write(*kept);
   }
 
 private:
@@ -213,21 +138,21 @@ private:
   }
 
   void erase_leases() {
-    auto batch = inner_->make_batch();
-    inner_->latest().visit(family::lease, {}, std::nullopt, [&](std::string_view key, auto) {
+    auto batch = memory_engine::make_batch();
+    memory_engine::latest().visit(family::lease, {}, std::nullopt, [&](std::string_view key, auto) {
       batch->erase(family::lease, key);
       return true;
     });
-    inner_->write(*batch);
+    memory_engine::write(*batch);
   }
 
   planted_bug bug_;
 };
 
 /// Hides tombstones from scans of all versions. Other reads are correct.
-class tombstone_hiding_engine final : public sound_engine, storage::read_view {
+class tombstone_hiding_engine final : public crashable_engine, storage::read_view {
 public:
-  using sound_engine::sound_engine;
+  using crashable_engine::crashable_engine;
 
   const read_view& latest() const override {
     return *this;
@@ -238,43 +163,43 @@ private:
 
   void visit_all_versions(std::string_view begin, bound end, bool fill_cache,
                           const version_visitor& visitor) const override {
-    inner_->latest().visit_all_versions(begin, end, fill_cache, [&](auto key, auto at, auto value) {
-      return !value || visitor(key, at, value);
-    });
+    memory_engine::latest().visit_all_versions(
+      begin, end, fill_cache,
+      [&](auto key, auto at, auto value) { return !value || visitor(key, at, value); });
   }
 
   found get_version(std::string_view key, std::int64_t at, std::string& value) const override {
-    return inner_->latest().get_version(key, at, value);
+    return memory_engine::latest().get_version(key, at, value);
   }
 
   std::optional<found> get_cached_version(std::string_view key, std::int64_t at,
                                           std::size_t max_bytes,
                                           std::string& value) const override {
-    return inner_->latest().get_cached_version(key, at, max_bytes, value);
+    return memory_engine::latest().get_cached_version(key, at, max_bytes, value);
   }
 
   found visit_versions(std::string_view begin, bound end, std::int64_t at,
                        const shower& show) const override {
-    return inner_->latest().visit_versions(begin, end, at, show);
+    return memory_engine::latest().visit_versions(begin, end, at, show);
   }
 
   bool get(family where, std::string_view key, std::string& value) const override {
-    return inner_->latest().get(where, key, value);
+    return memory_engine::latest().get(where, key, value);
   }
 
   void visit(family where, std::string_view begin, bound end, const shower& show) const override {
-    inner_->latest().visit(where, begin, end, show);
+    memory_engine::latest().visit(where, begin, end, show);
   }
 
   std::unique_ptr<walker> walk(family where) const override {
-    return inner_->latest().walk(where);
+    return memory_engine::latest().walk(where);
   }
 };
 
 /// Takes for flushed what is written.
-class boastful_engine final : public sound_engine {
+class boastful_engine final : public crashable_engine {
 public:
-  using sound_engine::sound_engine;
+  using crashable_engine::crashable_engine;
 
   std::optional<std::string> durable(std::string_view meta_key) const override {
     std::optional<std::string> result;
@@ -289,37 +214,37 @@ public:
 };
 
 /// What a crash leaves of it is not one of its flush points.
-class forgetful_engine final : public sound_engine {
+class forgetful_engine final : public crashable_engine {
 public:
   forgetful_engine(storage::memory_disk& disk, const std::string& directory, planted_bug bug,
                    std::uint64_t seed)
-      : sound_engine(disk, directory), disk_(disk), directory_(directory), bug_(bug),
+      : crashable_engine(disk, directory), disk_(disk), directory_(directory), bug_(bug),
         random_(seed) {}
 
   std::unique_ptr<storage::write_batch> make_batch() const override {
-    return std::make_unique<recorded_batch>(inner_->make_batch());
+    return std::make_unique<recorded_batch>(memory_engine::make_batch());
   }
 
   void write(storage::write_batch& batch) override {
     auto& recorded = static_cast<recorded_batch&>(batch);
-    inner_->write(*recorded.real);
+    memory_engine::write(*recorded.real);
     unflushed_.push_back(recorded.changes);
   }
 
   void flush_silently() override {}
 
   void flush() override {
-    inner_->flush();
+    memory_engine::flush();
     unflushed_.clear();
   }
 
   void compact(bool data_too) override {
-    inner_->compact(data_too);
+    memory_engine::compact(data_too);
     unflushed_.clear();
   }
 
   void crash(std::size_t) override {
-    inner_->crash();
+    memory_engine::crash();
     if (unflushed_.size() < 3)
       return;
     storage::memory_engine left{disk_, directory_};
@@ -427,7 +352,7 @@ std::unique_ptr<crashable_engine> open_engine(storage::memory_disk& disk,
   case planted_bug::forget_leases:
     return std::make_unique<careless_engine>(disk, directory, bug);
   default:
-    return std::make_unique<sound_engine>(disk, directory);
+    return std::make_unique<crashable_engine>(disk, directory);
   }
 }
 
