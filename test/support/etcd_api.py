@@ -15,7 +15,6 @@ as bytes, so that a test can also send what no client library would.
 import importlib
 import os
 import pathlib
-import re
 import shutil
 import subprocess
 import sys
@@ -36,21 +35,6 @@ REFLECTION_VERSIONS = ("v1", "v1alpha")
 SHORT_BACKOFF = (("grpc.initial_reconnect_backoff_ms", 50), ("grpc.max_reconnect_backoff_ms", 200))
 # It also gives up each attempt to connect that soon, which suits a cut link and not a slow one.
 RECONNECT = (("grpc.min_reconnect_backoff_ms", 50), *SHORT_BACKOFF)
-
-
-def _feature_level(name):
-    header = (SOURCE_ROOT / "messages/feature_level.hpp").read_text()
-    return int(re.search(rf"{name}_feature_level = (\d+);", header)[1])
-
-
-def supported_feature_level():
-    """The level that a cluster of this source tree reaches."""
-    return _feature_level("supported")
-
-
-def minimum_feature_level():
-    """The floor, which it reaches even while members are absent."""
-    return _feature_level("minimum")
 
 
 class EtcdApi:

@@ -31,6 +31,7 @@ import time
 import urllib.request
 
 from deadlines import PATIENCE_SECONDS
+from feature_levels import minimum_feature_level, supported_feature_level
 
 ETCD = str(pathlib.Path(__file__).resolve().with_name("etcd"))  # honors ETCD_BIN
 READY = re.compile(rb"ready to serve (insecure )?client requests")
@@ -154,11 +155,11 @@ class Cluster(list):
             members.settle()
 
     def _wait_for_first_level(self):
-        """A new cluster goes from level 0 to its highest in one step, which needs all founders. etcd and the first
-        release have no level.
-        """
+        """A new cluster reaches its highest level once all founders have run. etcd has no level."""
         if (self[0].initial_cluster or "").count(",") < len(self) and all(LEVEL in each.metrics() for each in self):
-            wait_until(lambda: self[0].metric(LEVEL), lambda: f"a feature level\n{self.log_tail()}")
+            is_mixed = any("previous-release" in str(each.program) for each in self)
+            level = minimum_feature_level() if is_mixed else supported_feature_level()
+            wait_until(lambda: self[0].metric(LEVEL) >= level, lambda: f"feature level {level}\n{self.log_tail()}")
 
     def settle(self):
         """Waits until all running members have applied what any of them has committed. Call it after a setup or a
@@ -233,6 +234,11 @@ class Server:
     def use(self, command):
         """Runs another program, given as a list, from the next start on."""
         self._command = list(command)
+
+    @property
+    def program(self):
+        """The command without the server's flags."""
+        return self._command
 
     def secure(self, authority, mutual=True, peers=True):
         """Enables TLS from the next start on, with a new certificate of the pki.Authority. Returns self.
@@ -404,8 +410,6 @@ class Server:
 
     def wait_for_feature_level(self):
         """Waits for the highest level of this source tree, as after an upgrade. `Cluster.start` waits by itself."""
-        from etcd_api import supported_feature_level  # Other users of this module need no gRPC.
-
         wait_until(lambda: self.metric(LEVEL) == supported_feature_level(), "the level")
 
     def wait_for_snapshot(self):

@@ -31,12 +31,12 @@ from contents import (
 )
 
 from auth_client import API, DENIED, LOGIN_FAILED, NO_USER, OK, Caller, password_of
-from etcd_api import supported_feature_level
+from feature_levels import supported_feature_level
 from server_process import Cluster, Server, wait_until
 from witness_state import WITNESS_KEY, await_witness
 
 PAIR_RELEASES = "0.4", "0.5", "0.5_half_upgraded", "0.6"
-UNAPPLIED_RELEASES = "0.3", "0.6"
+UNAPPLIED_RELEASES = "0.2", "0.3", "0.6"
 FLAGS = [
     *QUICK_ELECTION,
     "--feature-gates=InitialCorruptCheck=true",

@@ -58,7 +58,8 @@ def build():
     # The tests need the release's formats and protocols, not its speed.
     options = ["-DTROUPE_TESTS=OFF", "-DCMAKE_CXX_FLAGS=-O0 -w"]
     subprocess.run(["cmake", "-S", source, "--preset", "release", *options], env=environment, check=True)
-    subprocess.run(["cmake", "--build", tree, "--target", *PROGRAMS], env=environment, check=True)
+    jobs = ["--parallel", os.environ["JOBS"]] if os.environ.get("JOBS") else []  # test/run sizes it by the memory
+    subprocess.run(["cmake", "--build", tree, *jobs, "--target", *PROGRAMS], env=environment, check=True)
     partial = fresh_directory(HOME / "partial")
     for program in PROGRAMS:
         shutil.copy(tree / "apps" / program / program, partial)

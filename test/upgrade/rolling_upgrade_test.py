@@ -32,8 +32,9 @@ import previous_release
 from auth_client import Caller
 from cluster import CLIENT_PORT, PEER_PORT, Timing
 from deadlines import PATIENCE_SECONDS
-from etcd_api import EtcdApi, supported_feature_level
+from etcd_api import EtcdApi
 from fault_run import BrokenPromise, FaultRun, Settings
+from feature_levels import supported_feature_level
 from network import HOST
 from server_process import Server, ServerFailed, wait_until
 
@@ -42,7 +43,7 @@ NEW_LEVEL = supported_feature_level()
 QUOTA = f"--quota-backend-bytes={256 << 20}"  # members keep a sixteenth of it as log
 FILLER_MIB = 100  # more than one log segment and that sixteenth
 STAGE_SECONDS = 4  # of load on each mix of releases; members compare state hashes once a second
-REFUSAL = "feature level"
+REFUSAL = "the peer's release is too old"
 
 
 def version_of(program):

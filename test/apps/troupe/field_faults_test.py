@@ -12,7 +12,8 @@ from running_cluster import API, Running, etcdctl, until
 
 from auth_client import Caller  # isort: skip
 from deadlines import PATIENCE_SECONDS
-from etcd_api import Client, minimum_feature_level, supported_feature_level  # isort: skip
+from etcd_api import Client  # isort: skip
+from feature_levels import minimum_feature_level, supported_feature_level
 from server_process import founding  # isort: skip
 
 
@@ -96,7 +97,8 @@ class Faults(Running):
         until(lambda: all((member.data_dir / "bootstrap-id").exists() for member in early), "the bootstrap id")
         ids = {(member.data_dir / "bootstrap-id").read_bytes() for member in early}
         etcdctl(early, "user", "add", "root:secret")
-        self.assertEqual(max(member.metric("troupe_cluster_feature_level") for member in early), minimum_feature_level())
+        levels = [member.metric("troupe_cluster_feature_level") for member in early]
+        self.assertEqual(max(levels), minimum_feature_level())
         self.start([late])
         self.await_level(members)
         self.assertEqual(ids, {(late.data_dir / "bootstrap-id").read_bytes()})
