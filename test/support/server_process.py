@@ -31,7 +31,7 @@ import time
 import urllib.request
 
 from deadlines import PATIENCE_SECONDS
-from feature_levels import minimum_feature_level, supported_feature_level
+from feature_levels import supported_feature_level
 
 ETCD = str(pathlib.Path(__file__).resolve().with_name("etcd"))  # honors ETCD_BIN
 READY = re.compile(rb"ready to serve (insecure )?client requests")
@@ -157,8 +157,8 @@ class Cluster(list):
     def _wait_for_first_level(self):
         """A new cluster reaches its highest level once all founders have run. etcd has no level."""
         if (self[0].initial_cluster or "").count(",") < len(self) and all(LEVEL in each.metrics() for each in self):
-            is_mixed = any("previous-release" in str(each.program) for each in self)
-            level = minimum_feature_level() if is_mixed else supported_feature_level()
+            # Release 0.6 does not report its highest level, and goes there in one step.
+            level = min(each.metric("troupe_supported_feature_level") or 1 for each in self)
             wait_until(lambda: self[0].metric(LEVEL) >= level, lambda: f"feature level {level}\n{self.log_tail()}")
 
     def settle(self):
@@ -234,11 +234,6 @@ class Server:
     def use(self, command):
         """Runs another program, given as a list, from the next start on."""
         self._command = list(command)
-
-    @property
-    def program(self):
-        """The command without the server's flags."""
-        return self._command
 
     def secure(self, authority, mutual=True, peers=True):
         """Enables TLS from the next start on, with a new certificate of the pki.Authority. Returns self.

@@ -1,6 +1,7 @@
 #include "actors/diagnostics/metrics/families.hpp"
 
 #include "actors/runtime/text/utf8.hpp"
+#include "messages/feature_level.hpp"
 #include "messages/peer.hpp"
 #include "messages/proto/keys.pb.h"
 #include "messages/witness.hpp"
@@ -82,6 +83,8 @@ void write_raft(const node_counters& from, family_writer& to) {
   to.gauge("troupe_cluster_feature_level",
            "The cluster feature level that this member has applied.",
            number(from.apply.feature_level));
+  to.gauge("troupe_supported_feature_level", "The highest feature level of this member's release.",
+           supported_feature_level);
   to.gauge("etcd_debugging_auth_revision", "The current revision of auth store.",
            number(from.apply.auth_revision));
   to.gauge("troupe_raft_term", "The Raft term of this member.", number(raft.term));
