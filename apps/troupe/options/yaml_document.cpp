@@ -87,7 +87,10 @@ private:
     if (parser_.context != nullptr)
       problem += " " + std::string{parser_.context} + " from line "
                  + std::to_string(parser_.context_mark.line + 1);
-    throw yaml_error(parser_.problem_mark.line + 1, "invalid YAML: " + problem);
+    throw yaml_error(parser_.problem_mark.line + 1,
+                     "invalid YAML: " + problem
+                       + ". If the line looks right, check the ones before it for a no-break "
+                         "space or a // comment");
   }
 
   /// As in etcd, even a syntax error after the first document is ignored.
