@@ -32,8 +32,8 @@ endfunction()
 set(jobs ${TROUPE_JOBS})
 if(TROUPE_JOBS STREQUAL "")
   troupe_available_memory(memory_mib)
-  # The largest unit needs almost 1.5 GiB, and a node may be running beside the build.
-  math(EXPR jobs "(${memory_mib} - 256) / 1536")
+  # The largest unit needs about 2 GiB, and a node may be running beside the build.
+  math(EXPR jobs "(${memory_mib} - 256) / 2048")
   if(jobs LESS 1)
     set(jobs 1)
   endif()

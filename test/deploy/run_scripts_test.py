@@ -146,11 +146,11 @@ class JobPool(InMockTree):
 
     def test_follows_the_lowest_limit_on_the_path_of_the_cgroup(self):
         for limits, cgroup, jobs in [
-            ({"a/b/memory.max": "max"}, "0::/a/b", "42"),
-            ({"a/b/memory.max": 16 << 30, "a/memory.max": 8 << 30}, "0::/a/b", "5"),
+            ({"a/b/memory.max": "max"}, "0::/a/b", "31"),
+            ({"a/b/memory.max": 16 << 30, "a/memory.max": 8 << 30}, "0::/a/b", "3"),
             ({"memory.max": 1 << 30}, "0::/", "1"),
-            ({"memory/a/memory.limit_in_bytes": 2**63 - 4096}, "4:memory:/a", "42"),
-            ({"memory/memory.limit_in_bytes": 4 << 30}, "3:cpu:/\n4:memory:/docker/1f", "2"),
+            ({"memory/a/memory.limit_in_bytes": 2**63 - 4096}, "4:memory:/a", "31"),
+            ({"memory/memory.limit_in_bytes": 6 << 30}, "3:cpu:/\n4:memory:/docker/1f", "2"),
         ]:
             with self.subTest(limits=limits):
                 self.setUp()
