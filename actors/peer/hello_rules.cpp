@@ -87,9 +87,10 @@ hello_refusal hello_rules::judge(const hello_v1& said, member_id expected,
 std::string describe_refused_peer(hello_refusal reason) {
   if (reason == hello_refusal::removed)
     return "the peer was permanently removed from the cluster";
+  static_assert(minimum_feature_level == 9, "name the release of the floor below");
   if (reason == hello_refusal::older_release)
-    return "the peer's release is too old; upgrade the peer. If that would skip a release, first "
-           "run the previous release on all members, this one included";
+    return "the peer's release is too old; upgrade the peer. If it is older than 0.6, first run "
+           "0.6 on all members, this one included";
   return to_string(reason)
          + (reason == hello_refusal::other_cluster ? ": the peer belongs to another cluster" : "");
 }

@@ -2,6 +2,10 @@
 
 #include "actors/auth/jwt.hpp"
 #include "actors/net/port/host_and_port.hpp"
+#include "actors/net/port/url_parts.hpp"
+#include "actors/net/tls/certificate_files.hpp"
+#include "actors/net/tls/go_profile.hpp"
+#include "actors/net/tls/host_names.hpp"
 #include "actors/net/tls/tls_context.hpp"
 #include "actors/node/config/config_check.hpp"
 #include "actors/node/data/directory_inspection.hpp"
@@ -132,6 +136,23 @@ void check_data(const options::server_options& wanted, findings& found) {
   found.add(report.problems, report.warnings);
 }
 
+/// Warns if those who connect to the advertised `urls` would refuse the certificate.
+void check_certificate(const tls::tls_options& files, const std::vector<std::string>& urls,
+                       findings& found) {
+  tls::load_report unused;
+  const auto leaf = tls::read_key_pair(files.certificate, files.key, unused).chain.front();
+  const auto warn = [&](const std::string& problem) {
+    found.warnings.push_back(fmt::format("reissue {}: {}", files.certificate.string(), problem));
+  };
+  if (!tls::has_supported_key(*leaf, false))
+    warn("its key is not RSA, ECDSA on a NIST curve, or Ed25519");
+  for (const auto& text : urls)
+    if (const auto url = split_url(text, scheme_case::any); url && url->tls && !url->is_unix)
+      if (const auto where = split_host_port(url->authority());
+          where && !tls::is_valid_for(*leaf, std::string{where->host}))
+        warn("no subject alternative name matches " + text + " (an address needs an IP: name)");
+}
+
 findings examine(const options::server_options& wanted) {
   findings found{wanted.problems};
   for (const auto& notice : wanted.notices) {
@@ -151,6 +172,10 @@ findings examine(const options::server_options& wanted) {
     if (const auto& files = port == tls::port::client ? node.client_tls : node.peer_tls) {
       const auto result = tls::check(*files, port);
       found.add(result.errors, result.warnings);
+      const auto& urls =
+        port == tls::port::client ? node.advertise_client_urls : node.advertise_peer_urls;
+      if (result.errors.empty() && !files->self_signed)
+        found.attempt("", [&] { check_certificate(*files, urls, found); });
     }
   }
   found.attempt("--auth-token: ", [&] { auth::make_jwt_codec(node.auth_token); });

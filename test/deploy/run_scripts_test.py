@@ -120,6 +120,11 @@ class DeployRun(InMockTree):
         for text in f"Console:  {url}/console/", f"PATH={self.tree}/bin:$PATH", f"--endpoints={url[7:]} put":
             self.assertIn(text, greeting)
 
+    def test_help_starts_no_first_build(self):
+        self.install_mocks(cmake="exit 3")
+        (self.tree / "apps/troupe/troupe").unlink()
+        self.assertIn("JOBS=N", subprocess.check_output([self.home / "deploy/run", "--help"], text=True))
+
     def test_a_failed_build_of_the_server_starts_nothing(self):
         node = self.start(cmake="exit 3")
         self.assertEqual((node.stdout.read(), node.wait(PATIENCE_SECONDS)), ("", 3))

@@ -19,6 +19,7 @@ int main(int argc, char** argv) {
   rocksdb_engine engine{argv[1], options};
   std::string last;
   std::int64_t n = engine.latest().get(family::meta, "n", last) ? std::stoll(last) : 0;
+  const auto batch = engine.make_batch();
   const auto compact = [&engine] {
     for (;;)
       engine.compact(true);

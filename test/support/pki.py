@@ -27,6 +27,7 @@ KEY_TYPES = {
     "ec": ["ec", "-pkeyopt", "ec_paramgen_curve:P-256"],
     "rsa": ["rsa:2048"],
     "ed25519": ["ed25519"],
+    "ed448": ["ed448"],
 }
 # Longer than the period in which a server warns of expiry.
 LIFETIME = timedelta(days=365)

@@ -13,7 +13,9 @@ std::string verification_problem(const tls::session& state, const address& to,
   case X509_V_ERR_HOSTNAME_MISMATCH:
     if (!flags.server_name.empty())
       return "is not valid for the discovery domain " + flags.server_name + cause;
-    return "is not valid for " + to.server_name() + "; use an endpoint that the certificate names"
+    return "is not valid for " + to.server_name()
+           + "; use an endpoint that the certificate names, or reissue it with that subject "
+             "alternative name"
            + cause;
   case X509_V_ERR_CERT_HAS_EXPIRED:
     return "has expired; check its dates and this machine's clock" + cause;
@@ -76,7 +78,7 @@ std::string tls_layer::advice() const {
     return "the server rejected the client certificate (" + cause
            + "); check the CA, expiry, usage and revocation of " + flags.prefix + "cert";
   if (state().peer_speaks_tls())
-    return cause + "; check the server's TLS versions and cipher suites";
+    return cause + "; check the server's TLS versions, cipher suites and key type";
   return "the server did not respond with TLS (" + cause + "); if it has none, use an "
          + (to_.unix_path.empty() ? "http:// endpoint" : "endpoint with unix:// and no TLS flags");
 }

@@ -48,7 +48,8 @@ pem_file split_and_note(std::string_view pem, warnings* skipped) {
   throw tls_error{"no " + wanted + " found"
                   + (damaged.empty() ? ""
                                      : "; the block at line " + std::to_string(damaged.front())
-                                         + " is damaged or incomplete")};
+                                         + " is damaged or incomplete")
+                  + " (BEGIN and END lines must not be indented, or have no-break spaces)"};
 }
 
 bool is_labeled_certificate(const pem_block& block) {

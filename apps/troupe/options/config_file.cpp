@@ -212,8 +212,9 @@ public:
     if (content.type == node_kind::null)
       return;
     if (content.type != node_kind::mapping)
-      return problems_.add(content.line, "expected a mapping (lines of the form \"key: value\")"
-                                           + (section.empty() ? "" : " under \"" + section + "\""));
+      return problems_.add(
+        content.line, "expected a mapping (lines of the form \"key: value\", with a plain space)"
+                        + (section.empty() ? "" : " under \"" + section + "\""));
     const auto keys = keys_of(section);
     std::set<std::string> seen;
     for (const auto& [key, value, is_merged] : entries_of(content)) {

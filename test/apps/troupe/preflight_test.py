@@ -68,6 +68,15 @@ class Preflight(unittest.TestCase):
         self.assert_mentions(found["warning"], "ETCD_NAME", "colour")
         self.assert_mentions(self.check("--config-file=missing.yml")["error"], "missing.yml")
 
+    def test_warns_of_a_certificate_that_clients_would_refuse(self):
+        authority, url = Authority(self.directory / "pki"), "https://localhost:2379"
+        for options, texts in [({}, []), ({"hosts": []}, [f"no subject alternative name matches {url}"]),
+                               ({"key_type": "ed448"}, ["its key is not RSA"])]:
+            own = authority.issue("localhost", **options)
+            found = self.check(f"--listen-client-urls={url}", f"--advertise-client-urls={url}",
+                               f"--cert-file={own.certificate}", f"--key-file={own.key}")
+            self.assert_mentions([each for each in found["warning"] if each.startswith("reissue")], *texts)
+
     def test_passes_beside_a_running_etcd_and_names_the_migration(self):
         with Server(ETCD, self.directory).secure(Authority(self.directory / "pki")) as etcd:
             found = self.check_like(etcd)
