@@ -56,7 +56,7 @@ class Setup(unittest.TestCase):
         for name, text in programs.items():
             (home / name).write_text(f"#!/bin/sh\n{text}\n")
             (home / name).chmod(0o755)
-        for name in ("cat", "dirname", "env", "grep", "sed"):
+        for name in ("cat", "dirname", "env", "grep", "sed", "uname"):
             (home / name).symlink_to(shutil.which(name))
         (home / "packages.txt").write_text(wanted)
         (home / "installed").write_text(installed)

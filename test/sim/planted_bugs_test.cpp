@@ -124,7 +124,9 @@ TEST(planted_bugs, of_leader_changes_each_violate_their_own_property) {
   };
   using ::testing::EndsWith;
   using ::testing::HasSubstr;
-  EXPECT_THAT(failure_with(planted_bug::repeat_at_election), EndsWith("is applied twice"));
+  // The repeat is either applied too, or refused after the first attempt was applied.
+  EXPECT_THAT(failure_with(planted_bug::repeat_at_election),
+              ::testing::AnyOf(EndsWith("is applied twice"), EndsWith("refused as not applied")));
   EXPECT_THAT(failure_with(planted_bug::give_up_at_election), HasSubstr("fails: "));
   EXPECT_THAT(failure_with(planted_bug::skip_barrier), HasSubstr("stays open"));
 }

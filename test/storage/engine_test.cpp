@@ -350,8 +350,10 @@ TEST_P(engine_test, compaction_keeps_what_the_floor_and_later_revisions_see) {
 // Who makes room deletes, and compacts to the revision of that.
 TEST_P(engine_test, what_was_deleted_at_the_floor_leaves_no_trace) {
   auto batch = store->make_batch();
+  std::string incompressible(10'000, '\0');
+  std::ranges::generate(incompressible, std::minstd_rand{1});
   for (int i = 0; i < 100; ++i)
-    batch->put_version("k" + std::to_string(i), 2, std::string(10'000, static_cast<char>(i)));
+    batch->put_version("k" + std::to_string(i), 2, incompressible);
   store->write(*batch);
   store->flush();
   batch->clear();

@@ -71,7 +71,7 @@ std::vector<subtree> subtrees_of(const X509& ca) {
 
 /// Whether `text` is printable and has no empty label. An empty text passes.
 bool has_valid_labels(std::string_view text) {
-  return !text.starts_with('.') && !text.ends_with('.') && text.find("..") == std::string_view::npos
+  return !text.starts_with('.') && !text.ends_with('.') && !text.contains("..")
          && std::ranges::all_of(text, [](char each) { return each > ' ' && each <= '~'; });
 }
 
@@ -159,7 +159,7 @@ bool is_well_formed_base(const general_name& base) {
   std::string mask;
   for (const auto byte : value.substr(value.size() / 2))
     mask += std::bitset<8>{static_cast<unsigned char>(byte)}.to_string();
-  return (value.size() == 8 || value.size() == 32) && mask.find("01") == std::string::npos;
+  return (value.size() == 8 || value.size() == 32) && !mask.contains("01");
 }
 
 } // namespace

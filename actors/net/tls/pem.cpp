@@ -30,7 +30,7 @@ std::string_view take_line(std::string_view& text) {
 std::optional<pem_block> decode_block(std::string_view text, int line_number) {
   auto label = take_line(text).substr(begin_marker.size());
   auto line = take_line(text);
-  while (line.find(':') != std::string_view::npos) // headers
+  while (line.contains(':')) // headers
     line = take_line(text);
   std::string digits;
   for (; !text.empty(); line = take_line(text))
@@ -67,7 +67,7 @@ pem_file split_pem(std::string_view text) {
       else
         result.damaged_lines.push_back(begin != nullptr ? begin_line : number);
       begin = nullptr;
-    } else if (begin == nullptr && line.find(end_marker) != std::string_view::npos) {
+    } else if (begin == nullptr && line.contains(end_marker)) {
       result.damaged_lines.push_back(number); // indented, or all on one line
     }
   }

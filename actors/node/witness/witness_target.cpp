@@ -20,7 +20,7 @@ void require_setting(bool is_valid, const std::string& error) {
 }
 
 std::string witness_key_of(const std::string& url) {
-  require_setting(url.find('@') == std::string::npos,
+  require_setting(!url.contains('@'),
                   "--witness must not contain '@'; pass credentials with --witness-user and "
                   "--witness-password-file");
   const auto parts = split_url(url);

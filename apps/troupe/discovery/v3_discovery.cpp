@@ -154,7 +154,7 @@ private:
       registered_.erase(entry.key);
       if (event.deleted)
         continue;
-      const bool valid = entry.value.find('=') != std::string::npos;
+      const bool valid = entry.value.contains('=');
       if (valid)
         registered_[entry.key] = entry;
       log::write(

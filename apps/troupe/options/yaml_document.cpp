@@ -136,7 +136,7 @@ private:
     node.is_block =
       scalar.style == YAML_LITERAL_SCALAR_STYLE || scalar.style == YAML_FOLDED_SCALAR_STYLE;
     const auto& text = node.text;
-    if (text.find('\0') != text.npos)
+    if (text.contains('\0'))
       throw yaml_error(line(), "the text contains a NUL character");
     const bool is_null =
       tag == YAML_NULL_TAG

@@ -50,7 +50,7 @@ std::int64_t unit_ms(const std::string& name) {
     {" w wk wks week weeks ", 604'800'000},
     {" y yr yrs year years ", 365 * 86'400'000LL}};
   for (const auto& [names, ms] : units)
-    if (name != "M" && names.find(fmt::format(" {} ", lower_case(name))) != std::string_view::npos)
+    if (name != "M" && names.contains(fmt::format(" {} ", lower_case(name))))
       return ms;
   return 0;
 }
@@ -120,7 +120,7 @@ struct typed_time {
       return false;
     const bool has_minute = take_fields(rest, ":%M", found);
     if (has_minute && take_fields(rest, ":%S", found) && rest.size() > 1
-        && (rest[0] == '.' || rest[0] == ',') && decimal_digits.find(rest[1]) != rest.npos) {
+        && (rest[0] == '.' || rest[0] == ',') && decimal_digits.contains(rest[1])) {
       rest.remove_prefix(1);
       fraction_ms = std::stoi((take_any_of(rest, decimal_digits) + "00").substr(0, 3));
     }

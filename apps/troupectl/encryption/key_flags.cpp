@@ -73,7 +73,7 @@ void for_each_key(const flag& which, const std::string& path,
 
 bool is_inline_key(std::string_view value) {
   return value.starts_with("ssh-")
-           ? value.find(' ') != std::string_view::npos
+           ? value.contains(' ')
            : value.starts_with("age1") && value.find_first_of("./") == std::string_view::npos;
 }
 

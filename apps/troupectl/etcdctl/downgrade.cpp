@@ -13,8 +13,7 @@ namespace {
 bool is_troupe_cluster(const client_options& options) {
   for (const auto& address : options.addresses()) {
     try {
-      return fetch_page(address, options.credentials, options.dial_timeout).find("\ntroupe_")
-             != std::string::npos;
+      return fetch_page(address, options.credentials, options.dial_timeout).contains("\ntroupe_");
     } catch (const std::runtime_error&) {
       continue; // The member is down.
     }

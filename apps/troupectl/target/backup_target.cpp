@@ -14,8 +14,7 @@ std::unique_ptr<backup_target> open_target(const std::string& location,
       parse_s3_settings(location, [](const char* name) { return std::getenv(name); }),
       std::move(canceled));
   // The text omits the location, because a URL may contain a password.
-  require_usage(!location.empty() && !location.starts_with("s3:")
-                  && location.find("://") == std::string::npos,
+  require_usage(!location.empty() && !location.starts_with("s3:") && !location.contains("://"),
                 "the backup location must be a directory or s3://BUCKET/PREFIX");
   return open_directory_target(location);
 }

@@ -72,7 +72,10 @@ struct applier_test : applier_data, test::actor_fixture {
   /// A client waits for this proposal; its stream number is the counter.
   void await(std::uint64_t counter, std::chrono::nanoseconds deadline) {
     const call_id call{.stream = static_cast<std::int32_t>(counter)};
-    send(applier, await_applied{{{counter, call, time_point{deadline}}}});
+    send(
+      applier,
+      await_applied{
+        {{.counter = counter, .call = call, .deadline = time_point{deadline}, .is_bound = false}}});
   }
 
   void commit(entry_kind kind, std::uint64_t counter, blob payload) {

@@ -268,9 +268,9 @@ TEST_F(apply_core_test, unbound_proposal_of_an_earlier_term_gets_an_unknown_outc
     return out.answers;
   };
   const member_id next{8};
-  await(1);
+  core.await({{{.counter = 1, .call = {.stream = 1}, .is_bound = false}}});
   core.on(raft_status{.term = {2}, .leader = {}});
-  core.await({{{.counter = 2, .term = {3}}}});
+  core.await({{{.counter = 2, .term = {3}, .is_bound = false}}});
   core.on(raft_status{.term = {3}, .leader = next});
   EXPECT_TRUE(tick().empty() && tick().empty()) << "the next leader may have it in its log";
   apply({{.id = {{3}, {1}}, .kind = entry_kind::term_start}});

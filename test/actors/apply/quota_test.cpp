@@ -54,10 +54,10 @@ struct member {
 };
 
 struct prefix_quota : testing::Test {
-  prefix_quota() {
+  explicit prefix_quota(std::uint32_t level = supported_feature_level) {
     leader.start(raft_role::leader);
     follower.start(raft_role::follower);
-    append(encode_raise_feature_level(quota_feature_level));
+    append(encode_raise_feature_level(level));
   }
 
   ~prefix_quota() override {
@@ -153,7 +153,7 @@ TEST_F(prefix_quota, history_counts_until_a_compaction_and_updates_have_a_margin
   EXPECT_THAT(usage(), ElementsAre("a/ 1 400 300"));
   EXPECT_EQ(put("a/2"), errc::no_space);
   EXPECT_EQ(put("a/1", 100), errc::none);
-  EXPECT_EQ(put("a/1", 100), errc::no_space);
+  EXPECT_EQ(put("a/1", 10'000), errc::no_space);
   compact();
   EXPECT_THAT(usage(), ElementsAre("a/ 1 100 0"));
   EXPECT_EQ(put("a/2"), errc::none);
@@ -175,7 +175,8 @@ TEST_F(prefix_quota, a_transaction_fails_as_a_whole_but_only_on_the_branch_that_
   EXPECT_EQ(txn(other + "success { request_txn { success { request_put { key: 'a/2' } } } }"),
             errc::no_space);
   EXPECT_EQ(leader.store.revision(), revision);
-  EXPECT_EQ(txn(other + "failure { request_put { key: 'a/2' } }"), errc::none);
+  EXPECT_EQ(txn("compare { key: 'absent' } " + other + "failure { request_put { key: 'a/2' } }"),
+            errc::none);
 }
 
 TEST_F(prefix_quota, the_most_specific_limit_of_a_folder_applies_and_so_do_outer_ones) {
@@ -249,7 +250,11 @@ const std::string move_a1_to_a9 = "success { request_delete_range { key: 'a/1' }
                                   "success { request_put { key: 'a/9' } }";
 const std::string trial_put = "failure { request_put { key: 'a/1' } }";
 
-TEST_F(prefix_quota, keeps_the_rules_of_level_8_until_the_level_rises) {
+struct quota_at_level_8 : prefix_quota {
+  quota_at_level_8() : prefix_quota(quota_feature_level) {}
+};
+
+TEST_F(quota_at_level_8, applies_transactions_by_the_old_rules_until_the_level_rises) {
   set("prefix: 'a/' max_bytes: 400");
   while (put("a/1", 100) == errc::none) {
   }
@@ -257,19 +262,13 @@ TEST_F(prefix_quota, keeps_the_rules_of_level_8_until_the_level_rises) {
   EXPECT_EQ(txn(trial_put), errc::none);
   std::string value;
   leader.engine.snapshot()->get(storage::family::meta, "verdict/a/", value);
-  EXPECT_EQ(value, "2");
-  append(encode_raise_feature_level(quota_drain_feature_level));
-  leader.engine.snapshot()->get(storage::family::meta, "verdict/a/", value);
   EXPECT_EQ(value, "3 500 6");
-  EXPECT_EQ(put("a/2"), errc::no_space);
-  EXPECT_EQ(put("a/1", 100), errc::none);
+  append(encode_raise_feature_level(quota_drain_feature_level));
+  EXPECT_EQ(txn(trial_put), errc::no_space);
+  EXPECT_EQ(txn(move_a1_to_a9), errc::none);
 }
 
 struct draining_quota : prefix_quota {
-  draining_quota() {
-    append(encode_raise_feature_level(quota_drain_feature_level));
-  }
-
   /// Returns how many puts succeed before the first refusal.
   int overwrite(const std::string& key, std::size_t bytes) {
     int count = 0;

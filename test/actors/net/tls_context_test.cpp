@@ -78,7 +78,7 @@ struct tls_contexts : test::tls_fixture {
     std::size_t count = 0;
     std::ifstream lines{log_file};
     for (std::string line; std::getline(lines, line);)
-      count += line.find(message) != std::string::npos ? 1 : 0;
+      count += line.contains(message) ? 1 : 0;
     return count;
   }
 

@@ -230,6 +230,7 @@ TEST_F(peer_actors, whoever_has_said_hello_can_be_answered_without_a_link) {
   own(leader.actor);
   configure({{{1}, "a"}, {{2}, "b"}});
   auto session = accept();
+  caf::send_as(leader.actor, session, features_v1{minimum_feature_level, {}});
   caf::send_as(leader.actor, session, hello_of(2));
   run();
   configure({{{1}, "a"}}, {{2}}, false);

@@ -105,7 +105,7 @@ TEST(cluster_with_a_short_tail, brings_everybody_up_to_date_from_disk_and_by_sna
   config.append_bytes = 300;
   config.appends_in_flight = 2;
   chronicle seen;
-  for (std::uint64_t seed = 1; seed <= 80; ++seed) {
+  for (std::uint64_t seed = 1; seed <= 120; ++seed) {
     random_life life{3, seed, config};
     try {
       life.run(4000);

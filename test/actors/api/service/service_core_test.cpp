@@ -75,7 +75,7 @@ TEST_F(service_core_test, alarm_and_downgrade_are_read_or_proposed_by_their_acti
   alarm.set_action(etcdserverpb::AlarmRequest::ACTIVATE);
   auto out = call(rpc_method::maintenance_alarm, alarm);
   ASSERT_EQ(out.to_propose.size(), 1u);
-  EXPECT_EQ(decode_command(out.to_propose[0].payload)->kind, command_kind::alarm);
+  EXPECT_EQ(proposed_command(out).kind, command_kind::alarm);
   etcdserverpb::DowngradeRequest downgrade;
   EXPECT_EQ(call(rpc_method::maintenance_downgrade, downgrade).answers.at(0).error,
             errc::wrong_downgrade_version_format);
@@ -83,7 +83,7 @@ TEST_F(service_core_test, alarm_and_downgrade_are_read_or_proposed_by_their_acti
   downgrade.set_action(etcdserverpb::DowngradeRequest::ENABLE);
   out = call(rpc_method::maintenance_downgrade, downgrade);
   ASSERT_EQ(out.to_propose.size(), 1u);
-  EXPECT_EQ(decode_command(out.to_propose[0].payload)->kind, command_kind::downgrade);
+  EXPECT_EQ(proposed_command(out).kind, command_kind::downgrade);
 }
 
 TEST_F(service_core_test, defragmentation_goes_to_the_keeper) {

@@ -2,6 +2,7 @@
 
 #include "actors/api/service/service_core.hpp"
 #include "messages/proto/rpc.pb.h"
+#include "storage/auth/auth_commands.hpp"
 
 #include <cstdint>
 #include <gtest/gtest.h>
@@ -12,6 +13,14 @@
 namespace troupe::service {
 
 inline constexpr time_point start{};
+
+/// Returns the command of the first proposal, which names its caller.
+inline command proposed_command(const service_output& out) {
+  auto result = decode_command(out.to_propose.at(0).payload).value();
+  caller sender;
+  auth::unwrap_with_caller(result, sender);
+  return result;
+}
 
 /// A service whose member leads and has applied everything up to index 5.
 struct service_fixture : testing::Test {

@@ -114,9 +114,9 @@ etcdserverpb::LeaseGrantRequest lease(std::int64_t id, std::int64_t ttl_seconds)
 /// What goes into the log for a grant.
 etcdserverpb::LeaseGrantRequest proposed_grant(const service_output& out) {
   etcdserverpb::LeaseGrantRequest request;
-  auto command = decode_command(out.to_propose.at(0).payload);
-  EXPECT_EQ(command->kind, command_kind::lease_grant);
-  EXPECT_TRUE(request.ParseFromString(std::string{command->body.view()}));
+  const auto command = proposed_command(out);
+  EXPECT_EQ(command.kind, command_kind::lease_grant);
+  EXPECT_TRUE(request.ParseFromString(std::string{command.body.view()}));
   return request;
 }
 
