@@ -16,7 +16,7 @@ peer_link_actor::behavior_type link(peer_link_actor::pointer self,
                                     const std::function<void(letter)>& send) {
   return raft::each_message<any_peer_message>::behavior<peer_link_actor>(
     [=](const auto& message) { send(message); },
-    // Nobody shakes hands here: who may take part is asked where a letter arrives.
+    // A simulated link has no handshake: the cluster checks the sender on delivery.
     [](const tick&) {}, [](const hello_v1&) {}, [](const hello_refused_v1&) {},
     [](const features_v1&) {}, [](const pong_v1&) {}, [](const status_request_v1&) {},
     [](const status_report_v1&) {}, [](const status_details_v1&) {}, [](const link_found&) {},
