@@ -55,8 +55,9 @@ std::set<fault_kind> faults_for(planted_bug bug) {
   }
 }
 
-/// Runs with the bug until one fails. @returns its seed; 0: none of these did.
-std::uint64_t first_found(const bug_entry& bug, std::uint64_t last, std::string& failure) {
+/// Runs with the bug until one fails with this `ending`. @returns its seed; 0: none of these did.
+std::uint64_t first_found(const bug_entry& bug, std::uint64_t last, std::string& failure,
+                          std::string_view ending = {}) {
   for (std::uint64_t seed = 1; seed <= last; ++seed) {
     simulation_plan plan{
       .nodes = bug.nodes, .seed = seed, .span = 5s, .kinds = faults_for(bug.bug), .bug = bug.bug};
@@ -69,7 +70,7 @@ std::uint64_t first_found(const bug_entry& bug, std::uint64_t last, std::string&
       plan.span = 20s;
     draw_topology(plan);
     failure = simulate(plan).failure;
-    if (!failure.empty())
+    if (!failure.empty() && failure.ends_with(ending))
       return seed;
   }
   return 0;
@@ -124,9 +125,10 @@ TEST(planted_bugs, of_leader_changes_each_violate_their_own_property) {
   };
   using ::testing::EndsWith;
   using ::testing::HasSubstr;
-  // The repeat is either applied too, or refused after the first attempt was applied.
-  EXPECT_THAT(failure_with(planted_bug::repeat_at_election),
-              ::testing::AnyOf(EndsWith("is applied twice"), EndsWith("refused as not applied")));
+  // In some seeds the repeat is refused instead, after the first attempt was applied.
+  std::string repeated;
+  first_found({.bug = planted_bug::repeat_at_election}, most_seeds, repeated, "is applied twice");
+  EXPECT_THAT(repeated, EndsWith("is applied twice"));
   EXPECT_THAT(failure_with(planted_bug::give_up_at_election), HasSubstr("fails: "));
   EXPECT_THAT(failure_with(planted_bug::skip_barrier), HasSubstr("stays open"));
 }
