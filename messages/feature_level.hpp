@@ -37,4 +37,7 @@ inline constexpr std::uint32_t grant_replacement_feature_level = 9;
 /// The level from which a full prefix takes the writes that are needed to empty it.
 inline constexpr std::uint32_t quota_drain_feature_level = 9;
 
+/// The level from which a store keeps large values apart from their keys' metadata.
+inline constexpr std::uint32_t separate_values_feature_level = 10;
+
 } // namespace troupe

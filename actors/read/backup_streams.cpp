@@ -34,7 +34,10 @@ std::optional<rpc_answer> backup_streams::start(const read_context& context, con
                                                 const clock& time) try {
   if (backups_.size() >= max_backups)
     return refuse_with(call.call, errc::too_many_requests);
-  auto sizes = context.engine.sizes();
+  // A backup is not compressed.
+  const auto sizes = context.engine.sizes();
+  const auto expected_bytes =
+    std::max(sizes.live, context.engine.stored_versions().bytes) + sizes.unflushed;
   auto pinned = context.store.pin();
   if (const auto denial = context.shared_auth->get()->check_root(caller_of(call.sender));
       denial != errc::none)
@@ -42,7 +45,7 @@ std::optional<rpc_answer> backup_streams::start(const read_context& context, con
   backup::backup_writer writer{
     std::move(pinned), {context.identity.cluster, context.identity.member, time.unix_seconds()}};
   log::info("sending database snapshot to client",
-            {{"revision", writer.about().revision}, {"estimated-bytes", sizes.in_use()}});
+            {{"revision", writer.about().revision}, {"estimated-bytes", expected_bytes}});
   const auto now = time.now();
   if (convert_ && !wants_troupe_format(call)) {
     const auto source = std::make_shared<backup::backup_writer>(std::move(writer));
@@ -50,7 +53,7 @@ std::optional<rpc_answer> backup_streams::start(const read_context& context, con
     convert_(call.call, {source});
     return std::nullopt;
   }
-  backup_stream stream{std::move(writer), sizes.live + sizes.unflushed, stream_part_bytes,
+  backup_stream stream{std::move(writer), expected_bytes, stream_part_bytes,
                        std::string{etcd_cluster_version}};
   open_backup backup{std::move(stream), now, now};
   auto first = next_part(context, call.call, backup);

@@ -77,7 +77,8 @@ errc hash_queue::begin(time_point time) {
     revision = now.revision;
   using scope = mvcc::digest_walk::scope;
   const auto what = call.method == rpc_method::maintenance_hash ? scope::everything : scope::keys;
-  mvcc::digest_walk walk{state->view(), revision, what};
+  mvcc::digest_walk walk{call.call == own_check ? state->view() : state->view().heads(), revision,
+                         what};
   running_.emplace(std::move(state), revision, std::move(walk), meter_.now(), time);
   return errc::none;
 }

@@ -29,6 +29,9 @@ class hash_queue {
 public:
   /// Calls that may wait; one more is refused.
   static constexpr std::size_t max_calls = 64;
+  /// The HashKV of the member's own corruption check. A client's takes the stored hashes of large
+  /// values, and this one reads them.
+  static constexpr call_id own_check{~std::uint32_t{0} - 16, 0, 0};
   /// About 10 ms.
   static constexpr std::size_t slice_records = 10'000;
 

@@ -16,10 +16,6 @@ namespace troupe::read {
 
 namespace {
 
-bool needs_values(const etcdserverpb::RangeRequest& request) {
-  return !request.keys_only() || request.sort_target() == etcdserverpb::RangeRequest::VALUE;
-}
-
 /// The buffer of a larger response is freed instead of reused.
 constexpr std::size_t kept_message_bytes = 1 << 20;
 
@@ -108,9 +104,7 @@ std::optional<rpc_answer> range_reader::range(const read_context& context, const
       return std::nullopt;
     return finish_range(context, call.call, error, start);
   }
-  const auto keys =
-    needs_values(buffers_.request) ? nullptr : source.with(mvcc::scan_mode::keys_only);
-  const brief_source brief{keys ? *keys : source, context.longest};
+  const brief_source brief{source, context.longest};
   // A range returns each key once, so from a store below the limit it needs no measuring. Only the
   // reader of long lists gets far enough for that to matter.
   const bool fits = !buffers_.request.range_end().empty()
@@ -204,8 +198,6 @@ rpc_answer range_reader::open_stream(const read_context& context, const read_cal
         auth::check_request(*context.auth_state, caller_of(call.sender), buffers_.request);
       denial != errc::none)
     return deny_read(call, denial);
-  if (!needs_values(buffers_.request))
-    source = source->with(mvcc::scan_mode::keys_only);
   const auto revision = source->revision();
   range_stream stream{std::move(source), buffers_.request, stream_part_bytes};
   auto first = next_part(context, call.call, stream);

@@ -187,9 +187,8 @@ std::vector<rpc_answer> read_core::hash_on(time_point now) {
 
 void read_core::check() {
   // No client made this call, so its response is dropped.
-  hashes_.add({.call = {~std::uint32_t{0} - 16, 0, 0},
-               .method = rpc_method::maintenance_hash_kv,
-               .body = {}});
+  hashes_.add(
+    {.call = hash_queue::own_check, .method = rpc_method::maintenance_hash_kv, .body = {}});
 }
 
 void read_core::run_in_slices(const slice_limits& limits) {

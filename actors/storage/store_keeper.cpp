@@ -14,8 +14,7 @@ namespace troupe::apply {
 
 namespace {
 
-/// Counting reads all there is, values too, after each start. After each slice other messages get
-/// their turn, and it rests for as long as that took, so half of a processor does it.
+/// After each slice of counting, the keeper pauses for as long as it took.
 constexpr std::size_t keys_per_slice = 256;
 /// A slice can seem to take an hour: to a process that was stopped.
 constexpr std::chrono::nanoseconds longest_rest = std::chrono::seconds{1};
@@ -71,6 +70,31 @@ void count_on(keeper_pointer self) try {
     continue_after_pause(self, begin, refine_counts{});
 } catch (const storage::read_error&) {
   self->delayed_send(self, pause_after_damage, refine_counts{});
+}
+
+/// Logs each tenth of the progress.
+void migrate_slice(keeper_pointer self) try {
+  auto& host = *self->state.host;
+  auto& gauge = host.meter->maintenance.migration_left_percent;
+  const auto begin = host.time->now();
+  const auto done = host.engine.migrate();
+  const auto percent = done ? static_cast<std::int64_t>(*done * 100) : 100;
+  if (const auto before = 100 - gauge.value(); percent / 10 != before / 10)
+    log::info(done ? "migrating the store to format 5" : "migrated the store to format 5",
+              {{"percent", percent}, {"current-db-size", host.engine.sizes().total()}});
+  gauge.set(100 - percent);
+  host.migrating = done.has_value();
+  if (host.migrating)
+    continue_after_pause(self, begin, continue_migration{});
+} catch (const storage::storage_error& failure) {
+  if (failure.code() != errc::disk_full && failure.code() != errc::data_damaged)
+    throw;
+  auto& gauge = self->state.host->meter->maintenance.migration_left_percent;
+  gauge.set(gauge.value() > 0 ? gauge.value() : 100);
+  log::warn(
+    "postponed the migration of the store to format 5 for a minute; the member keeps serving",
+    {{"error", failure.what()}});
+  self->delayed_send(self, pause_after_damage, continue_migration{});
 }
 
 void scan_slice(keeper_pointer self) {
@@ -215,6 +239,7 @@ store_keeper_behavior(store_keeper_actor::stateful_pointer<store_keeper_state> s
       scan_slice(self);
     },
     [=](scan_quotas) { scan_slice(self); },
+    [=](continue_migration) { migrate_slice(self); },
     [=](const defragment& wanted) {
       auto& host = *self->state.host;
       if (host.waiting.empty() && !wanted.calls.empty())
@@ -236,6 +261,8 @@ store_keeper_behavior(store_keeper_actor::stateful_pointer<store_keeper_state> s
       // What a backup held on to, and let go of since.
       if (state.store.history_to_remove() && state.time->now() >= state.no_removal_until)
         state.remove({});
+      if (!std::exchange(state.migrating, true))
+        migrate_slice(self);
       begin_counting(self);
     },
     [=](const service::edge_joined& edge) { self->state.host->edges.add(edge); },

@@ -53,6 +53,9 @@ struct log_erasers {
 /// The keeper to itself: the next slice of counting.
 struct refine_counts {};
 
+/// The keeper to itself: the next slice of `engine::migrate`.
+struct continue_migration {};
+
 /// From the applier, which sends the next one only after the result.
 struct measure_quotas {
   std::shared_ptr<quota::quota_scan> scan;
@@ -72,7 +75,7 @@ struct flush_policy {
 /// its own.
 using store_keeper_actor = caf::typed_actor<
   caf::reacts_to<floor_raised>, caf::reacts_to<flush_wanted>, caf::reacts_to<refine_counts>,
-  caf::reacts_to<measure_quotas>, caf::reacts_to<scan_quotas>,
+  caf::reacts_to<measure_quotas>, caf::reacts_to<scan_quotas>, caf::reacts_to<continue_migration>,
   // From the service: clients want all of the store rewritten. Those who come
   // while that is done share the next time.
   caf::reacts_to<defragment>, caf::reacts_to<run_defragment>, caf::reacts_to<continue_erasure>,
@@ -107,6 +110,8 @@ struct store_keeper_host {
   time_point no_removal_until = time_point::min();
   /// A slice of counting is on its way.
   bool counting = false;
+  /// The same for the migration.
+  bool migrating = false;
   measure_quotas measuring;
   service::answer_router edges;
   metrics::meter meter;
@@ -139,3 +144,4 @@ CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::apply::refine_counts)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::apply::run_defragment)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::apply::measure_quotas)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::apply::scan_quotas)
+CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::apply::continue_migration)

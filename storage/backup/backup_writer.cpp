@@ -31,6 +31,13 @@ description describe(const mvcc::pinned& pinned, const taker& by) {
   throw storage::storage_error{errc::data_damaged, "the database is corrupt: " + what};
 }
 
+std::string version_of(const storage::read_view& view, std::string_view key, std::int64_t at) {
+  std::string version;
+  if (view.get_version(key, at, version) != found::yes)
+    fail_corrupt("a key that existed at revision " + std::to_string(at) + " is missing");
+  return version;
+}
+
 section after(section one) {
   return static_cast<section>(static_cast<std::uint32_t>(one) + 1);
 }
@@ -145,13 +152,6 @@ bool backup_writer::add(const record& what) {
   return body_.size() < chunk_bytes_;
 }
 
-std::string backup_writer::version_of(std::string_view key, std::int64_t at) const {
-  std::string version;
-  if (state_->view().get_version(key, at, version) != found::yes)
-    fail_corrupt("a key that existed at revision " + std::to_string(at) + " is missing");
-  return version;
-}
-
 /// Applies the event to `keys_hash_`. @returns the version to store beside the event; empty if the
 /// event or the section `data` already contains it.
 std::string backup_writer::replay(std::int64_t at, const mvcc::event_record& event) {
@@ -162,7 +162,8 @@ std::string backup_writer::replay(std::int64_t at, const mvcc::event_record& eve
     keys_hash_ -= earlier->second;
     intermediate_.erase(earlier);
   } else if (event.kind != create) {
-    keys_hash_ -= mvcc::hash_of_version(event.key, version_of(event.key, at - 1));
+    keys_hash_ -=
+      mvcc::hash_of_version(event.key, version_of(state_->view().heads(), event.key, at - 1));
   }
   if (event.kind == deletion)
     return {};
@@ -172,7 +173,7 @@ std::string backup_writer::replay(std::int64_t at, const mvcc::event_record& eve
     intermediate_.emplace(event.key, hash);
     return {};
   }
-  auto version = version_of(event.key, at);
+  auto version = version_of(state_->view(), event.key, at);
   keys_hash_ += mvcc::hash_of_version(event.key, version);
   return version;
 }

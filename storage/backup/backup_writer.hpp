@@ -58,7 +58,6 @@ private:
   void fill_events();
   /// @returns whether there is room for another record.
   bool add(const record& what);
-  std::string version_of(std::string_view key, std::int64_t at) const;
   std::string replay(std::int64_t at, const mvcc::event_record& event);
   void check_history(bool complete) const;
   void finish(std::string& out);

@@ -17,7 +17,7 @@ using storage::family;
 void put_feature_level(storage::write_batch& batch, std::uint32_t level) {
   if (level == 0)
     return;
-  batch.put(family::meta, storage::format_key, std::to_string(storage::leveled_store_format));
+  batch.put(family::meta, storage::format_key, storage::format_at(level));
   batch.put(family::meta, storage::feature_level_key, std::to_string(level));
 }
 
@@ -28,7 +28,7 @@ public:
 
   restored_state run() {
     auto end = plan_restore(to_, {about_.revision, about_.compacted}, rules_);
-    // The level comes first, so that large values go straight into blob files.
+    // The level comes first, because it decides where large values go.
     put_feature_level(*batch_, about_.feature_level);
     for (record one; from_.next(one);) {
       take(one);

@@ -77,7 +77,7 @@ void replayer::apply_events(const troupepb::Change& change) {
       continue;
     }
     txn->put(kv.key(), kv.value(), {kv.lease()}, false);
-    const auto stored = txn->summarize(kv.key())->kv;
+    const auto stored = *txn->summarize(kv.key());
     if (stored.version != kv.version() || stored.create_revision != kv.create_revision())
       fail_replay(change.revision(), "an earlier change of one of its keys is missing");
   }

@@ -83,6 +83,11 @@ std::optional<std::string> read_view::seek(family where, std::string_view begin,
   return first;
 }
 
+std::string format_at(std::uint32_t feature_level) {
+  return std::to_string(feature_level < separate_values_feature_level ? leveled_store_format
+                                                                      : separate_values_format);
+}
+
 std::uint32_t read_feature_level(const read_view& view) {
   return read_number(view, feature_level_key);
 }
@@ -111,10 +116,10 @@ void check_format(engine& store) {
     stamp(store, store_format);
     return;
   }
-  if (format > leveled_store_format)
+  if (format > separate_values_format)
     throw storage_error{errc::data_newer, "the database has format " + std::to_string(format)
                                             + ", but this release supports formats up to "
-                                            + std::to_string(leveled_store_format)
+                                            + std::to_string(separate_values_format)
                                             + "; use a newer release of Troupe"};
   check_feature_level(read_feature_level(store.latest()), "the database");
   if (format == 1)

@@ -65,6 +65,12 @@ public:
 
   virtual ~read_view() = default;
 
+  /// The same view, but it reads no value that is stored apart: such a version is shown as an
+  /// encoded `value_reference`. Lives as long as this one.
+  virtual const read_view& heads() const {
+    return *this;
+  }
+
   /// The version of the key as of `at`. @returns below_floor if `at` < the engine's floor at the
   /// end of the read.
   virtual found get_version(std::string_view key, std::int64_t at, std::string& value) const = 0;
@@ -78,9 +84,8 @@ public:
   using shower = std::function<bool(std::string_view key, std::string_view value)>;
 
   /// Shows the keys of [begin, end) that exist as of `at`, ascending, until `show` returns false;
-  /// no end: all from `begin` on. `show` may use the engine. @returns below_floor, before the first
-  /// call of `show`, if `at` < floor; otherwise what is shown is complete even if the floor rises
-  /// meanwhile.
+  /// no end: all from `begin` on. `show` may use the engine. @returns below_floor if `at` < floor,
+  /// and possibly after some keys if the floor passes `at` meanwhile.
   virtual found visit_versions(std::string_view begin, std::optional<std::string_view> end,
                                std::int64_t at, const shower& show) const = 0;
 
@@ -238,6 +243,18 @@ public:
   /// makes a flush point.
   virtual void compact(bool data_too) = 0;
 
+  /// As `compact(true)`, for the versions of the keys in [begin, end) and their neighbours.
+  virtual void compact_keys(std::string_view /*begin*/, std::string_view /*end*/) {
+    compact(true);
+  }
+
+  /// Does one slice of the work that moves older versions into the current format; the last one may
+  /// be long. Returns the share that is done, or none if nothing is left. One thread calls it.
+  /// @throws storage_error disk_full or data_damaged with the store intact; it may be called again.
+  virtual std::optional<double> migrate() {
+    return std::nullopt;
+  }
+
   /// A running or later `compact` returns soon, its work undone or half done; from any thread.
   /// Nothing to do where it is never long.
   virtual void cancel_compactions() {}
@@ -256,6 +273,11 @@ public:
   /// only.
   virtual version_totals stored_versions() const = 0;
 
+  /// An estimate of the bytes of `stored_versions` that have keys in [begin, end).
+  virtual std::uint64_t stored_bytes(std::string_view /*begin*/, std::string_view /*end*/) const {
+    return stored_versions().bytes;
+  }
+
   /// The versions that are visible at revision `at`. Scans all of `data`; after
   /// `cancel_compactions` it may return early with a partial result. @pre at >= floor().
   virtual version_totals live_versions(std::int64_t at) const = 0;
@@ -263,8 +285,13 @@ public:
 
 /// The format number of a new store, which is at feature level 0.
 inline constexpr std::uint64_t store_format = 3;
-/// The format number of every store at feature level 1 or above.
+/// The format number of a store from feature level 1 on.
 inline constexpr std::uint64_t leveled_store_format = 4;
+/// The format number from `separate_values_feature_level` on.
+inline constexpr std::uint64_t separate_values_format = 5;
+
+/// The value of `format_key` at a feature level above 0.
+std::string format_at(std::uint32_t feature_level);
 
 // Keys of `meta` that describe the store itself; the values are decimal numbers.
 inline constexpr std::string_view format_key = "format";
@@ -273,6 +300,8 @@ inline constexpr std::string_view feature_level_key = "feature_level";
 /// Present only in a format 4 store that was created with format 1 or 2. It differs between
 /// members, so it is part of no hash and of no backup.
 inline constexpr std::string_view timestamps_key = "timestamps_per_revision";
+/// The progress of `engine::migrate`. It differs between members too.
+inline constexpr std::string_view migration_key = "_migration";
 
 /// The cluster feature level that the store records. @throws storage_error data_damaged.
 std::uint32_t read_feature_level(const read_view& view);

@@ -8,22 +8,23 @@
 namespace troupe::storage {
 
 void check_blob_files(const rocksdb_database& database) {
-  for (const auto& file : blob_listing::of(database).files) {
-    const auto path = database.directory / std::filesystem::path{file.blob_file_name}.filename();
-    if (std::error_code missing; std::filesystem::file_size(path, missing) == file.blob_file_size)
-      continue;
-    // A compaction may have deleted it meanwhile.
-    if (std::ranges::count(blob_listing::of(database).files, file.blob_file_number,
-                           &rocksdb::BlobMetaData::blob_file_number)
-        > 0)
-      throw storage_error{errc::data_damaged, "the database is corrupt: " + path.string()
-                                                + " is missing or has the wrong size"};
-  }
+  for (auto* family : database.version_families())
+    for (const auto& file : blob_listing::of(database, family).files) {
+      const auto path = database.directory / std::filesystem::path{file.blob_file_name}.filename();
+      if (std::error_code missing; std::filesystem::file_size(path, missing) == file.blob_file_size)
+        continue;
+      // A compaction may have deleted it meanwhile.
+      if (std::ranges::contains(blob_listing::of(database, family).files, file.blob_file_number,
+                                &rocksdb::BlobMetaData::blob_file_number))
+        throw storage_error{errc::data_damaged, "the database is corrupt: " + path.string()
+                                                  + " is missing or has the wrong size"};
+    }
 }
 
-blob_listing blob_listing::of(const rocksdb_database& database) {
+blob_listing blob_listing::of(const rocksdb_database& database,
+                              rocksdb::ColumnFamilyHandle* family) {
   rocksdb::ColumnFamilyMetaData metadata;
-  database.db->GetColumnFamilyMetaData(database.handle(family::data), &metadata);
+  database.db->GetColumnFamilyMetaData(family, &metadata);
   blob_listing result{.files = std::move(metadata.blob_files), .table_bytes = metadata.size};
   for (const auto& level : metadata.levels)
     for (const auto& file : level.files)

@@ -7,20 +7,21 @@
 #include <string>
 #include <vector>
 
-// Large versions are flushed into RocksDB's blob files, which compactions do not rewrite. See "Blob
-// files" in storage/format.md.
+// See "Blob files" in storage/format.md.
+
+namespace rocksdb {
+class ColumnFamilyHandle;
+} // namespace rocksdb
 
 namespace troupe::storage {
 
 struct rocksdb_database;
 
-inline constexpr std::size_t min_blob_bytes = 4096;
-
 /// RocksDB checks only its table files when it opens.
 /// @throws storage_error data_damaged if a blob file is missing or has the wrong size.
 void check_blob_files(const rocksdb_database& database);
 
-/// The blob files of `data` at one moment. Garbage is what no table file refers to any more.
+/// The blob files of a family at one moment. Garbage is what no table file refers to any more.
 struct blob_listing {
   /// A table file that refers to blobs.
   struct table {
@@ -36,12 +37,12 @@ struct blob_listing {
   std::uint64_t bytes = 0;
   std::uint64_t garbage_bytes = 0;
   std::vector<table> tables;
-  /// The size of all table files of `data`.
+  /// The size of all table files of the family.
   std::uint64_t table_bytes = 0;
   /// The number of the newest file that has garbage, or 0.
   std::uint64_t last_with_garbage = 0;
 
-  static blob_listing of(const rocksdb_database& database);
+  static blob_listing of(const rocksdb_database& database, rocksdb::ColumnFamilyHandle* family);
 
   /// Whether there are too many small files. Each periodic flush can add one.
   bool is_fragmented() const;

@@ -19,15 +19,16 @@ namespace troupe::storage {
 
 namespace {
 
-/// Numbers of the files of a family that begin up to `end`; of all if there is no end.
+/// Numbers of the files of a family that overlap a range.
 std::set<std::uint64_t> files(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family,
-                              const rocksdb::Slice* end) {
+                              const rocksdb::Slice* begin, const rocksdb::Slice* end) {
   rocksdb::ColumnFamilyMetaData listing;
   db.GetColumnFamilyMetaData(family, &listing);
   std::set<std::uint64_t> numbers;
   for (const auto& level : listing.levels)
     for (const auto& file : level.files)
-      if (end == nullptr || slice(file.smallestkey).compare(*end) <= 0)
+      if ((end == nullptr || file.smallestkey <= text(*end))
+          && (begin == nullptr || file.largestkey >= text(*begin)))
         numbers.insert(file.file_number);
   return numbers;
 }
@@ -50,7 +51,8 @@ bool rewrite_if_small(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family) {
 
 /// Rewrites one table file that refers to the blob files up to number `last`, within its level.
 /// Sleeps briefly instead if other compactions are in the way.
-rocksdb::Status rewrite_one_table(const rocksdb_database& database, const blob_listing& blobs,
+rocksdb::Status rewrite_one_table(const rocksdb_database& database,
+                                  rocksdb::ColumnFamilyHandle* family, const blob_listing& blobs,
                                   std::uint64_t last) {
   rocksdb::CompactionOptions options;
   options.compression = rocksdb::kDisableCompressionOption; // that of the level
@@ -59,8 +61,7 @@ rocksdb::Status rewrite_one_table(const rocksdb_database& database, const blob_l
     return each.oldest_blob_file <= last && !each.is_being_compacted;
   });
   if (table != blobs.tables.end()) {
-    auto status = database.db->CompactFiles(options, database.handle(family::data), {table->name},
-                                            table->level);
+    auto status = database.db->CompactFiles(options, family, {table->name}, table->level);
     if (!status.IsAborted() && !status.IsInvalidArgument())
       return status;
   }
@@ -68,10 +69,11 @@ rocksdb::Status rewrite_one_table(const rocksdb_database& database, const blob_l
   return rocksdb::Status::OK();
 }
 
-/// Has all compactions of `data` copy the live blobs in this share of the files, from the oldest.
+/// Has all compactions of a family copy the live blobs in this share of the files, from the oldest.
 /// Blocks writes for the two fsyncs of RocksDB's OPTIONS file.
-rocksdb::Status set_blob_cutoff(const rocksdb_database& database, double cutoff) {
-  return database.db->SetOptions(database.handle(family::data),
+rocksdb::Status set_blob_cutoff(const rocksdb_database& database,
+                                rocksdb::ColumnFamilyHandle* family, double cutoff) {
+  return database.db->SetOptions(family,
                                  {{"enable_blob_garbage_collection", cutoff > 0 ? "true" : "false"},
                                   {"blob_garbage_collection_age_cutoff", std::to_string(cutoff)}});
 }
@@ -88,7 +90,8 @@ void rocksdb_compactor::flush() {
     }
     const auto flushed_bytes = db_.written_bytes.load();
     // All families in one call: alone, one would leave the others behind (atomic_flush or not).
-    check(db_.db->Flush({}, db_.families), "flush the database in " + db_.directory.string());
+    check(db_.db->Flush({}, {std::from_range, db_.families()}),
+          "flush the database in " + db_.directory.string());
     db_.gate->is_flushing = false;
     db_.written_bytes -= flushed_bytes;
     db_.durable->forget();
@@ -107,7 +110,7 @@ void rocksdb_compactor::merge_small_l0_files() {
   constexpr std::uint64_t min_size_ratio = 16;
   constexpr std::uint64_t max_tier_ratio = 4;
   constexpr int min_tier_files = 3;
-  for (auto* handle : db_.families) {
+  for (auto* handle : db_.families()) {
     if (handle == db_.handle(family::events))
       continue;
     rocksdb::ColumnFamilyMetaData listing;
@@ -130,7 +133,7 @@ void rocksdb_compactor::merge_small_l0_files() {
     if (std::ssize(names) < (has_room ? min_tier_files : 2))
       continue;
     rocksdb::CompactionOptions options;
-    options.compression = rocksdb::kNoCompression;
+    options.compression = rocksdb::kDisableCompressionOption; // that of the level
     // A conflict with another compaction is harmless, and I/O errors go to the listener.
     if (db_.db->CompactFiles(options, handle, names, 0).ok() && handle == db_.handle(family::data))
       db_.pace->merged_l0_files(names.size());
@@ -152,7 +155,8 @@ void rocksdb_compactor::close_gate() {
 
 /// @returns false if files were left out: an automatic compaction may move some as they are to a
 /// last level that was empty when CompactRange looked. The next call finds them there.
-bool rocksdb_compactor::rewrite(family where, const rocksdb::Slice* end) {
+bool rocksdb_compactor::rewrite(family_handle where, const rocksdb::Slice* begin,
+                                const rocksdb::Slice* end) {
   rocksdb::CompactRangeOptions options;
   // Beside the automatic compactions, never in their place.
   options.exclusive_manual_compaction = false;
@@ -164,27 +168,34 @@ bool rocksdb_compactor::rewrite(family where, const rocksdb::Slice* end) {
   if (constexpr std::uint64_t little_bytes = std::uint64_t{1} << 20;
       db_.written_bytes > little_bytes)
     flush();
-  const auto before = files(*db_.db, db_.handle(where), end);
+  const auto before = files(*db_.db, where, begin, end);
   close_gate();
-  const auto status = db_.db->CompactRange(options, db_.handle(where), nullptr, end);
+  const auto status = db_.db->CompactRange(options, where, begin, end);
   db_.gate->open();
   if (status.IsIncomplete()) // cancelled
     return true;
   check(status, "compact the database in " + db_.directory.string());
   merge_small_l0_files();
-  const auto after = files(*db_.db, db_.handle(where), end);
+  const auto after = files(*db_.db, where, begin, end);
   return std::ranges::none_of(before, [&](auto number) { return after.contains(number); });
+}
+
+void rocksdb_compactor::rewrite_all(family_handle where, const rocksdb::Slice* begin,
+                                    const rocksdb::Slice* end) {
+  const rocksdb_pace::waiter waiter{*db_.pace};
+  if (!rewrite_if_small(*db_.db, where) && !rewrite(where, begin, end))
+    rewrite(where, begin, end);
 }
 
 // CompactRange would rewrite all tables, and miss those that an automatic compaction rewrites
 // first.
-void rocksdb_compactor::collect_blobs(std::uint64_t last_file) {
+void rocksdb_compactor::collect_blobs(family_handle where, std::uint64_t last_file) {
   const std::lock_guard collecting{db_.collecting_blobs};
   rocksdb::Status status;
   std::uint64_t step_end = 0;
   double cutoff = 0;
   while (status.ok() && !db_.cancel_compactions) {
-    const auto blobs = blob_listing::of(db_);
+    const auto blobs = blob_listing::of(db_, where);
     if (blobs.files.empty() || blobs.files.front().blob_file_number > last_file)
       break;
     const bool begins_step = blobs.files.front().blob_file_number > step_end;
@@ -193,46 +204,45 @@ void rocksdb_compactor::collect_blobs(std::uint64_t last_file) {
     // The cutoff is a share of the files, so it falls short when newer files are deleted.
     if (begins_step || cutoff < blobs.cutoff(step_end)) {
       cutoff = blobs.cutoff(step_end);
-      status = set_blob_cutoff(db_, cutoff);
+      status = set_blob_cutoff(db_, where, cutoff);
     } else {
-      status = rewrite_one_table(db_, blobs, step_end);
+      status = rewrite_one_table(db_, where, blobs, step_end);
     }
   }
-  const auto reset = cutoff > 0 ? set_blob_cutoff(db_, 0) : status;
+  const auto reset = cutoff > 0 ? set_blob_cutoff(db_, where, 0) : status;
   check(status.ok() ? reset : status, "collect blob garbage in " + db_.directory.string());
 }
 
 void rocksdb_compactor::compact(bool data_too) {
   const rocksdb_pace::waiter waiter{*db_.pace};
-  const auto run = [&](family where, const rocksdb::Slice* end) {
-    if (!rewrite_if_small(*db_.db, db_.handle(where)) && !rewrite(where, end))
-      rewrite(where, end);
-  };
   std::string end;
   for (int shift = 56; shift >= 0; shift -= 8)
     end += static_cast<char>(db_.floor.load() >> shift);
   const rocksdb::Slice end_of_erased{end};
   flush();
-  run(family::events, &end_of_erased);
-  // Rewriting the table files first drops the blob files that are all garbage, without copying.
-  if (data_too)
-    run(family::data, nullptr);
-  if (const auto blobs = blob_listing::of(db_);
-      data_too || blobs.garbage_bytes * 4 >= blobs.bytes + blobs.table_bytes)
-    collect_blobs(blobs.last_with_garbage);
-  for (const auto where : {family::lease, family::v2})
+  rewrite_all(db_.handle(family::events), nullptr, &end_of_erased);
+  for (auto* where : db_.version_families()) {
+    // Rewriting the table files first drops the blob files that are all garbage, without copying.
+    if (data_too)
+      rewrite_all(where);
+    if (const auto blobs = blob_listing::of(db_, where);
+        data_too || blobs.garbage_bytes * 4 >= blobs.bytes + blobs.table_bytes)
+      collect_blobs(where, blobs.last_with_garbage);
+  }
+  for (auto* where : {db_.handle(family::lease), db_.handle(family::v2)})
     if (data_too && has_garbage(where))
-      run(where, nullptr);
+      rewrite_all(where);
 }
 
 /// Whether a plain family has flushed tombstones. Any key of `v2` counts, as it may be overwritten.
-bool rocksdb_compactor::has_garbage(family where) const {
+bool rocksdb_compactor::has_garbage(family_handle where) const {
   rocksdb::TablePropertiesCollection tables;
-  check(db_.db->GetPropertiesOfAllTables(db_.handle(where), &tables),
+  check(db_.db->GetPropertiesOfAllTables(where, &tables),
         "read table properties in " + db_.directory.string());
   return std::ranges::any_of(tables, [&](const auto& file) {
     // One entry is the marker.
-    return file.second->num_deletions > 0 || (where == family::v2 && file.second->num_entries > 1);
+    return file.second->num_deletions > 0
+           || (where == db_.handle(family::v2) && file.second->num_entries > 1);
   });
 }
 

@@ -8,7 +8,9 @@
 #include "storage/engine/rocksdb_guarded_env.hpp"
 #include "storage/engine/rocksdb_pace.hpp"
 #include "storage/engine/rocksdb_write_throttle.hpp"
+#include "storage/engine/value_reference.hpp"
 
+#include <array>
 #include <atomic>
 #include <bit>
 #include <cstdint>
@@ -17,9 +19,11 @@
 #include <memory>
 #include <mutex>
 #include <rocksdb/cache.h>
+#include <rocksdb/convenience.h>
 #include <rocksdb/db.h>
 #include <rocksdb/perf_level.h>
 #include <rocksdb/write_buffer_manager.h>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -63,6 +67,21 @@ inline void count_nothing() {
     rocksdb::SetPerfLevel(rocksdb::PerfLevel::kDisable);
 }
 
+/// The column families in the order of their ids, after `default`: those of `family`, and then one
+/// for each `value_place` outside `data`.
+inline constexpr std::size_t all_family_count = family_count + 2;
+
+inline std::size_t index(value_place place) {
+  return family_count + static_cast<std::size_t>(place) - 1;
+}
+
+/// @pre position < all_family_count.
+inline std::string_view family_name(std::size_t position) {
+  if (position < family_count)
+    return name(static_cast<family>(position));
+  return position == index(value_place::blob) ? "blobs" : "values";
+}
+
 struct rocksdb_database {
   std::filesystem::path directory;
   std::unique_ptr<rocksdb::Env> env;
@@ -72,16 +91,22 @@ struct rocksdb_database {
   std::shared_ptr<const rocksdb::WriteBufferManager> write_buffers;
   std::unique_ptr<rocksdb::DB> db;
   rocksdb::ColumnFamilyHandle* unused_default = nullptr;
-  std::vector<rocksdb::ColumnFamilyHandle*> families;
+  /// The first `open_families` exist. Release 0.6 refuses a store with the last two, so they are
+  /// created from `value_families` when the first version needs them.
+  std::array<rocksdb::ColumnFamilyHandle*, all_family_count> handles{};
+  std::atomic<std::size_t> open_families = 0;
+  std::vector<rocksdb::ColumnFamilyDescriptor> value_families;
   std::atomic<std::int64_t> floor = 0;
   /// Timestamps of a revision: 1 in stores of a format before 3.
   std::uint64_t per_revision = 2;
   /// Estimated memtable bytes of the writes since the last call of `rocksdb_engine::flush`.
   std::atomic<std::uint64_t> written_bytes = 0;
-  /// Writer thread only.
-  bool blobs_enabled = false;
+  /// The store has format 5, so new versions go to their `place_of`.
+  std::atomic<bool> separates_values = false;
+  /// See `make_copied_value_filter`.
+  std::atomic<bool> is_replacing_copied = false;
   std::atomic<bool> cancel_compactions = false;
-  /// Held during a blob garbage collection, which changes the options of `data`.
+  /// Held during a blob garbage collection, which changes a family's options.
   std::mutex collecting_blobs;
   std::shared_ptr<rocksdb_flush_gate> gate = std::make_shared<rocksdb_flush_gate>();
   std::shared_ptr<rocksdb_durable_memo> durable = std::make_shared<rocksdb_durable_memo>();
@@ -89,8 +114,28 @@ struct rocksdb_database {
   std::unique_ptr<rocksdb_write_throttle> throttle;
 
   rocksdb::ColumnFamilyHandle* handle(family where) const {
-    return families[index(where)];
+    return handles[index(where)];
   }
+
+  std::span<rocksdb::ColumnFamilyHandle* const> families() const {
+    return std::span{handles}.first(open_families);
+  }
+
+  /// `data`, and then `blobs` and `values` if they exist.
+  std::vector<rocksdb::ColumnFamilyHandle*> version_families() const;
+
+  /// Adds a whole version to a batch. @pre no lock of the gate is held.
+  void put_value(rocksdb::WriteBatch& changes, value_place place, std::string_view key,
+                 std::uint64_t revision, std::string_view version);
+
+  /// Reads what `put_value` has written.
+  rocksdb::Status get_value(const rocksdb::ReadOptions& options, value_place place,
+                            std::string_view key, std::uint64_t revision,
+                            rocksdb::PinnableSlice& version) const;
+
+  /// The approximate share of a family's table files that has keys in [begin, end).
+  double share_of(rocksdb::ColumnFamilyHandle* family, std::string_view begin,
+                  std::string_view end) const;
 
   /// Writes a batch to the memtables. `has_versions` says whether it changes `data`.
   /// @pre the gate's `writing` is held.
@@ -111,7 +156,10 @@ struct rocksdb_database {
   }
 
   ~rocksdb_database() {
-    for (auto* family : families)
+    // Compaction filters use the handles.
+    if (db)
+      rocksdb::CancelAllBackgroundWork(db.get(), /*wait=*/true);
+    for (auto* family : families())
       if (family != unused_default)
         db->DestroyColumnFamilyHandle(family);
     if (unused_default)

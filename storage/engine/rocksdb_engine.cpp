@@ -8,9 +8,11 @@
 #include "storage/engine/rocksdb_database.hpp"
 #include "storage/engine/rocksdb_file_checksum.hpp"
 #include "storage/engine/rocksdb_logger.hpp"
+#include "storage/engine/rocksdb_migration.hpp"
 #include "storage/engine/rocksdb_options.hpp"
 #include "storage/engine/rocksdb_read_retries.hpp"
 #include "storage/engine/rocksdb_unsynced_options.hpp"
+#include "storage/engine/rocksdb_value_filters.hpp"
 #include "storage/engine/rocksdb_view.hpp"
 
 #include <algorithm>
@@ -33,15 +35,22 @@ namespace troupe::storage {
 
 class rocksdb_engine::batch final : public write_batch {
 public:
-  explicit batch(const rocksdb_database& db) : db_(db) {}
+  explicit batch(rocksdb_database& db) : db_(db) {}
 
   void put_version(std::string_view key, std::int64_t at, std::string_view value) override {
     ensure(!key.empty() && at > 0, "a version has a key and a revision");
+    if (const auto place =
+          db_.separates_values || begins_separating ? place_of(value) : value_place::data;
+        place != value_place::data) {
+      const auto revision = static_cast<std::uint64_t>(at);
+      db_.put_value(changes, place, key, revision, value);
+      value_reference::to(value, place, revision).encode(reference_);
+      value = reference_;
+    }
     check(
       changes.Put(db_.handle(family::data), slice(key), db_.written_at(at).slice(), slice(value)),
       "build a write batch");
     has_versions = true;
-    has_blobs = has_blobs || value.size() >= min_blob_bytes;
   }
 
   void erase_version(std::string_view key, std::int64_t at) override {
@@ -55,6 +64,8 @@ public:
     ensure(where != family::data && !key.empty(),
            "the column family is unversioned and the key is not empty");
     check(changes.Put(db_.handle(where), slice(key), slice(value)), "build a write batch");
+    if (where == family::meta && key == format_key)
+      begins_separating = value == std::to_string(separate_values_format);
   }
 
   void erase(family where, std::string_view key) override {
@@ -73,7 +84,7 @@ public:
   void clear() override {
     changes.Clear();
     has_versions = false;
-    has_blobs = false;
+    begins_separating = false;
   }
 
   bool empty() const override {
@@ -86,10 +97,12 @@ public:
 
   rocksdb::WriteBatch changes;
   bool has_versions = false;
-  bool has_blobs = false;
+  /// It raises the store to format 5.
+  bool begins_separating = false;
 
 private:
-  const rocksdb_database& db_;
+  rocksdb_database& db_;
+  std::string reference_;
 };
 
 namespace {
@@ -105,8 +118,8 @@ std::vector<std::string> check_families(const std::filesystem::path& directory) 
   else if (has_table_files(directory))
     throw storage_error{errc::data_damaged, current.string() + " is missing"};
   std::set<std::string_view> known{rocksdb::kDefaultColumnFamilyName};
-  for (std::size_t i = 0; i < family_count; ++i)
-    known.insert(name(static_cast<family>(i)));
+  for (std::size_t i = 0; i < all_family_count; ++i)
+    known.insert(family_name(i));
   for (const auto& family : present)
     if (!known.contains(family))
       throw storage_error{
@@ -153,6 +166,24 @@ std::int64_t read_floor(const rocksdb_database& database) {
   return static_cast<std::int64_t>(floor / database.per_revision);
 }
 
+/// The flushed entries of a family, and about their uncompressed size.
+version_totals stored_in(const rocksdb_database& database, rocksdb::ColumnFamilyHandle* family) {
+  // Appended to each key in a file: a timestamp or revision, and the sequence number with the type.
+  constexpr std::uint64_t key_suffix_bytes = 16;
+  rocksdb::TablePropertiesCollection tables;
+  check(database.db->GetPropertiesOfAllTables(family, &tables),
+        "read table properties in " + database.directory.string());
+  version_totals totals;
+  for (const auto& [path, table] : tables)
+    totals += {table->num_entries,
+               table->raw_key_size + table->raw_value_size
+                 - std::min(table->raw_key_size, table->num_entries * key_suffix_bytes)};
+  // RocksDB records only the compressed size of blobs.
+  for (const auto& file : blob_listing::of(database, family).files)
+    totals.bytes += std::max(file.total_blob_bytes, file.total_blob_count * min_blob_bytes);
+  return totals;
+}
+
 } // namespace
 
 bool has_table_files(const std::filesystem::path& directory) {
@@ -180,8 +211,10 @@ rocksdb_engine::rocksdb_engine(const std::filesystem::path& directory, rocksdb_o
   rocksdb::DB* db = nullptr;
   std::vector<rocksdb::ColumnFamilyHandle*> handles;
   auto descriptors = family_descriptors(options, db_->cache);
-  db_->blobs_enabled = has_store_file(directory, ".blob");
-  descriptors[1 + index(family::data)].options.enable_blob_files = db_->blobs_enabled;
+  descriptors[1 + index(family::data)].options.compaction_filter_factory =
+    make_copied_value_filter(*db_);
+  for (auto& each : std::span{descriptors}.subspan(1 + family_count))
+    each.options.compaction_filter_factory = make_obsolete_value_filter(*db_);
   auto database = database_options(options, db_->cache, db_->failures);
   database.env = db_->env.get();
   db_->write_buffers = database.write_buffer_manager;
@@ -195,12 +228,16 @@ rocksdb_engine::rocksdb_engine(const std::filesystem::path& directory, rocksdb_o
   database.writable_file_max_buffer_size = rocksdb_pace::piece_bytes;
   if (options.adjust)
     options.adjust(database, descriptors);
+  db_->value_families.assign_range(std::span{descriptors}.subspan(1 + family_count));
+  if (!std::ranges::contains(present, db_->value_families.front().name))
+    descriptors.resize(1 + family_count);
   check(writes ? rocksdb::DB::Open(database, directory.string(), descriptors, &handles, &db)
                : open_read_only(database, directory.string(), descriptors, present, handles, db),
         "open the database in " + directory.string());
   db_->db.reset(db);
   db_->unused_default = handles.front();
-  db_->families.assign(handles.begin() + 1, handles.end());
+  std::ranges::copy(std::span{handles}.subspan(1), db_->handles.begin());
+  db_->open_families = handles.size() - 1;
   latest_ = std::make_unique<rocksdb_view>(*db_, nullptr);
   try {
     if (has_one_timestamp_per_revision(*latest_))
@@ -220,6 +257,10 @@ rocksdb_engine::rocksdb_engine(const std::filesystem::path& directory, rocksdb_o
   db_->floor = read_floor(*db_);
   db_->cache_cleaner->add_files(sizes().on_disk);
   check_format(*this);
+  std::string format;
+  db_->separates_values = latest_->get(family::meta, format_key, format)
+                          && format == std::to_string(separate_values_format);
+  migration_ = std::make_unique<rocksdb_migration>(*db_, latest_->heads());
 }
 
 rocksdb_engine::~rocksdb_engine() {
@@ -239,15 +280,8 @@ void rocksdb_engine::write(write_batch& changes) {
   const std::lock_guard writing{db_->gate->writing};
   auto& wanted = static_cast<batch&>(changes);
   db_->write_locked(wanted.changes, wanted.has_versions);
-  if (wanted.has_blobs && !db_->blobs_enabled)
-    enable_blobs();
-}
-
-/// Takes a few fsyncs, so it waits for the first large value.
-void rocksdb_engine::enable_blobs() {
-  check(db_->db->SetOptions(db_->handle(family::data), {{"enable_blob_files", "true"}}),
-        "enable blob files in " + db_->directory.string());
-  db_->blobs_enabled = true;
+  if (wanted.begins_separating)
+    db_->separates_values = true;
 }
 
 const read_view& rocksdb_engine::latest() const {
@@ -262,8 +296,9 @@ void rocksdb_engine::flush() {
   rocksdb_compactor compactor{*db_};
   compactor.flush();
   try {
-    if (const auto blobs = blob_listing::of(*db_); blobs.is_fragmented())
-      compactor.collect_blobs(blobs.files.back().blob_file_number);
+    for (auto* family : db_->version_families())
+      if (const auto blobs = blob_listing::of(*db_, family); blobs.is_fragmented())
+        compactor.collect_blobs(family, blobs.files.back().blob_file_number);
   } catch (const storage_error& failure) {
     // The next flush tries again.
     if (failure.code() != errc::disk_full && failure.code() != errc::data_damaged)
@@ -313,6 +348,17 @@ void rocksdb_engine::compact(bool data_too) {
   clean_cache();
 }
 
+void rocksdb_engine::compact_keys(std::string_view begin, std::string_view end) {
+  const auto first = slice(begin);
+  const auto last = slice(end);
+  for (auto* family : db_->version_families())
+    rocksdb_compactor{*db_}.rewrite_all(family, &first, &last);
+}
+
+std::optional<double> rocksdb_engine::migrate() {
+  return migration_->step();
+}
+
 void rocksdb_engine::checkpoint(const std::filesystem::path& directory) {
   rocksdb::Checkpoint* made = nullptr;
   check(rocksdb::Checkpoint::Create(db_->db.get(), &made), "create a checkpoint");
@@ -356,19 +402,29 @@ engine_sizes rocksdb_engine::sizes() const {
   };
   const auto sum = [&](const std::string& property) {
     std::uint64_t total = 0;
-    for (auto* handle : db_->families)
+    for (auto* handle : db_->families())
       total += value_of(handle, property);
     return total;
   };
   engine_sizes sizes;
-  // Not of files that are replaced, and stay only until somebody has read them to their end.
-  for (std::size_t i = 0; i < family_count; ++i) {
-    auto* handle = db_->handle(static_cast<family>(i));
-    sizes.on_disk_by_family[i] = value_of(handle, rocksdb::DB::Properties::kLiveSstFilesSize)
-                                 + value_of(handle, rocksdb::DB::Properties::kLiveBlobFileSize);
-    sizes.on_disk += sizes.on_disk_by_family[i];
+  std::uint64_t separate_bytes = 0;
+  for (std::size_t i = 0; auto* handle : db_->families()) {
+    // Excludes replaced files that a reader still has open.
+    const auto bytes = value_of(handle, rocksdb::DB::Properties::kLiveSstFilesSize)
+                       + value_of(handle, rocksdb::DB::Properties::kLiveBlobFileSize);
+    (i < family_count ? sizes.on_disk_by_family[i] : separate_bytes) += bytes;
+    // RocksDB takes overlapping files for replaced, but no version in `values` replaces another.
+    sizes.live += i++ == index(value_place::block)
+                    ? bytes
+                    : value_of(handle, rocksdb::DB::Properties::kEstimateLiveDataSize);
   }
-  sizes.live = std::min(sizes.on_disk, sum(rocksdb::DB::Properties::kEstimateLiveDataSize));
+  // A migration's copies do not count, so that it cannot exhaust the quota.
+  auto& data_bytes = sizes.on_disk_by_family[index(family::data)];
+  data_bytes +=
+    separate_bytes
+    - std::min({separate_bytes, data_bytes, migration_ ? migration_->copied_bytes() : 0});
+  sizes.on_disk = std::ranges::fold_left(sizes.on_disk_by_family, std::uint64_t{0}, std::plus{});
+  sizes.live = std::min(sizes.on_disk, sizes.live);
   // RocksDB counts the Bloom filter and whole arena blocks, 1.6 MB after the first write, which
   // would fill a small quota. Our own count misses automatic flushes. Both are upper bounds.
   constexpr std::uint64_t empty_memtable_bytes = 2048;
@@ -420,9 +476,11 @@ std::vector<stored_file> rocksdb_engine::stored_files() const {
     result.push_back(
       {path_of(table.name), table.size,
        rocksdb_file_checksum::decode(table.file_checksum_func_name, table.file_checksum)});
-  for (const auto& blobs : blob_listing::of(*db_).files)
-    result.push_back({path_of(blobs.blob_file_name), blobs.blob_file_size,
-                      rocksdb_file_checksum::decode(blobs.checksum_method, blobs.checksum_value)});
+  for (auto* family : db_->version_families())
+    for (const auto& blobs : blob_listing::of(*db_, family).files)
+      result.push_back(
+        {path_of(blobs.blob_file_name), blobs.blob_file_size,
+         rocksdb_file_checksum::decode(blobs.checksum_method, blobs.checksum_value)});
   return result;
 }
 
@@ -435,27 +493,30 @@ void rocksdb_engine::note_damage(const storage_error& failure) {
 }
 
 version_totals rocksdb_engine::stored_versions() const {
-  // Appended to each key in a file: the timestamp, and the sequence number with the type.
-  constexpr std::uint64_t key_suffix_bytes = 16;
-  rocksdb::TablePropertiesCollection tables;
-  check(db_->db->GetPropertiesOfAllTables(db_->handle(family::data), &tables),
-        "read table properties in " + db_->directory.string());
   version_totals totals;
-  for (const auto& [path, table] : tables)
-    totals += {table->num_entries,
-               table->raw_key_size - table->num_entries * key_suffix_bytes + table->raw_value_size};
-  // RocksDB records only the compressed size of blobs.
-  for (const auto& file : blob_listing::of(*db_).files)
-    totals.bytes += std::max(file.total_blob_bytes, file.total_blob_count * min_blob_bytes);
+  for (auto* each : db_->version_families()) {
+    const auto stored = stored_in(*db_, each);
+    totals += {each == db_->handle(family::data) ? stored.count : 0, stored.bytes};
+  }
   return totals;
+}
+
+std::uint64_t rocksdb_engine::stored_bytes(std::string_view begin, std::string_view end) const {
+  double bytes = 0;
+  for (auto* each : db_->version_families())
+    bytes += db_->share_of(each, begin, end) * static_cast<double>(stored_in(*db_, each).bytes);
+  return static_cast<std::uint64_t>(bytes);
 }
 
 version_totals rocksdb_engine::live_versions(std::int64_t at) const {
   version_totals totals;
-  latest_->visit_uncached({}, std::nullopt, at, [&](std::string_view key, std::string_view value) {
-    totals += {1, key.size() + value.size()};
+  const auto add = [&](std::string_view key, std::string_view record) {
+    totals += {1, key.size() + record.size()};
+    if (const auto reference = value_reference::decode(record))
+      totals.bytes += key.size() + reference->head.size() + reference->value_bytes;
     return !db_->cancel_compactions;
-  });
+  };
+  latest_->heads().visit_uncached({}, std::nullopt, at, add);
   return totals;
 }
 

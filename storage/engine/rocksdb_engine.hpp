@@ -21,6 +21,7 @@ struct DBOptions;
 namespace troupe::storage {
 
 struct rocksdb_database;
+class rocksdb_migration;
 class rocksdb_view;
 
 enum class store_access : std::uint8_t {
@@ -88,12 +89,15 @@ public:
   void raise_floor(std::int64_t at) override;
   std::int64_t floor() const override;
   void compact(bool data_too) override;
+  void compact_keys(std::string_view begin, std::string_view end) override;
+  std::optional<double> migrate() override;
   void cancel_compactions() override;
   void checkpoint(const std::filesystem::path& directory) override;
   std::optional<std::string> read_checkpoint(const std::filesystem::path& directory,
                                              std::string_view meta_key) const override;
   engine_sizes sizes() const override;
   version_totals stored_versions() const override;
+  std::uint64_t stored_bytes(std::string_view begin, std::string_view end) const override;
   version_totals live_versions(std::int64_t at) const override;
 
   /// Thread-safe, and does not wait for a stalled write.
@@ -110,11 +114,12 @@ public:
 private:
   class batch;
 
-  void enable_blobs();
   void clean_cache();
 
   std::unique_ptr<rocksdb_database> db_;
   std::unique_ptr<rocksdb_view> latest_;
+  /// Null unless the store is open for writing.
+  std::unique_ptr<rocksdb_migration> migration_;
 };
 
 } // namespace troupe::storage

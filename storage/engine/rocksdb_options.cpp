@@ -1,8 +1,8 @@
 #include "storage/engine/rocksdb_options.hpp"
 
-#include "storage/engine/rocksdb_blobs.hpp"
 #include "storage/engine/rocksdb_block_policy.hpp"
 #include "storage/engine/rocksdb_comparator.hpp"
+#include "storage/engine/rocksdb_database.hpp"
 #include "storage/engine/rocksdb_file_checksum.hpp"
 #include "storage/engine/rocksdb_logger.hpp"
 #include "storage/engine/rocksdb_memtable.hpp"
@@ -120,8 +120,10 @@ std::size_t write_buffer_bytes(const rocksdb_options& options) {
   return std::min(options.write_buffer_bytes, options.memory_bytes / 2);
 }
 
-rocksdb::ColumnFamilyOptions family_options(family which, const rocksdb_options& options,
+rocksdb::ColumnFamilyOptions family_options(std::size_t position, const rocksdb_options& options,
                                             const std::shared_ptr<rocksdb::Cache>& cache) {
+  const auto which = static_cast<family>(position);
+  const bool has_versions = which == family::data || position >= family_count;
   rocksdb::BlockBasedTableOptions table;
   table.block_cache = cache;
   table.cache_index_and_filter_blocks = true;
@@ -133,7 +135,7 @@ rocksdb::ColumnFamilyOptions family_options(family which, const rocksdb_options&
   // single family from being cut earlier.
   family.write_buffer_size = write_buffer_bytes(options);
   // Sizes count whole blocks, so with blocks of 1 MiB an empty store would seem to take 8 MiB.
-  family.arena_block_size = which == family::data ? data_block_bytes : data_block_bytes / 8;
+  family.arena_block_size = has_versions ? data_block_bytes : data_block_bytes / 8;
   // Memtables that wait for a flush are sealed when half full. Writes are delayed once they hold
   // `backlog_bytes`, and stopped before they outgrow `memory_bytes`.
   const auto backlog_bytes =
@@ -165,21 +167,35 @@ rocksdb::ColumnFamilyOptions family_options(family which, const rocksdb_options&
     family.table_properties_collector_factories.push_back(
       rocksdb::NewCompactOnDeletionCollectorFactory(/*sliding_window_size=*/4096 * scale,
                                                     /*deletion_trigger=*/4000 * scale));
-  if (which == family::data || which == family::v2)
+  if (has_versions || which == family::v2)
     table.filter_policy.reset(rocksdb::NewBloomFilterPolicy(10));
-  if (which == family::data) {
-    // The index takes about 1 % of the data. Once it outgrows the cache, a miss reads one 4 KiB
-    // partition instead of a file's whole index.
+  // The index takes up to 1 % of the data. Once it outgrows the cache, a miss reads one 4 KiB
+  // partition instead of a file's whole index.
+  if (has_versions)
     table.index_type = rocksdb::BlockBasedTableOptions::kTwoLevelIndexSearch;
+  if (which == family::data) {
     family.comparator = versioned_comparator();
     // A put of a new key asks whether it is there: the filter spares the search of the write
     // buffer.
     family.memtable_prefix_bloom_size_ratio = 0.02;
     family.memtable_whole_key_filtering = true;
-    // The engine enables blob files when the feature level allows them.
+  }
+  // `data` gets large versions only before format 5.
+  if (which == family::data || position == index(value_place::blob)) {
+    family.enable_blob_files = true;
     family.min_blob_size = min_blob_bytes;
     family.blob_compression_type = rocksdb::kLZ4Compression;
     family.blob_cache = cache;
+  }
+  if (position == index(value_place::block)) {
+    table.block_size = value_block_bytes;
+    table.flush_block_policy_factory = std::make_shared<rocksdb_block_policy>(/*max_entries=*/32);
+    // Watchers read single versions from L0, and LZ4 decompresses a block in half the time.
+    family.compression_per_level = {rocksdb::kLZ4Compression, rocksdb::kZSTD};
+    family.compression_opts.level = 1;
+    // These sizes are compressed, and a rewrite costs what it decompresses.
+    family.target_file_size_base = std::uint64_t{16} << 20;
+    family.max_bytes_for_level_base = std::uint64_t{64} << 20;
   }
   if (!options.skiplist_memtable)
     family.memtable_factory = make_memtable_factory(*family.comparator);
@@ -255,11 +271,11 @@ rocksdb::DBOptions database_options(const rocksdb_options& options,
 std::vector<rocksdb::ColumnFamilyDescriptor>
 family_descriptors(const rocksdb_options& options, const std::shared_ptr<rocksdb::Cache>& cache) {
   std::vector<rocksdb::ColumnFamilyDescriptor> list;
-  list.emplace_back(rocksdb::kDefaultColumnFamilyName, rocksdb::ColumnFamilyOptions{});
-  for (std::size_t i = 0; i < family_count; ++i) {
-    const auto which = static_cast<family>(i);
-    list.emplace_back(std::string{name(which)}, family_options(which, options, cache));
-  }
+  // A RocksDB without Zstandard must fail when it opens, and not at the first large value.
+  list.emplace_back(rocksdb::kDefaultColumnFamilyName, rocksdb::ColumnFamilyOptions{})
+    .options.compression = rocksdb::kZSTD;
+  for (std::size_t i = 0; i < all_family_count; ++i)
+    list.emplace_back(std::string{family_name(i)}, family_options(i, options, cache));
   return list;
 }
 

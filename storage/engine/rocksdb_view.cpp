@@ -25,12 +25,42 @@ void check(const rocksdb::Status& status, const rocksdb_database& db, const char
 
 } // namespace
 
-rocksdb_view::rocksdb_view(const rocksdb_database& db, const rocksdb::Snapshot* fixed)
-    : db_(db), fixed_(fixed) {}
+rocksdb_view::rocksdb_view(const rocksdb_database& db, const rocksdb::Snapshot* fixed,
+                           bool loads_values)
+    : db_(db), fixed_(fixed),
+      heads_(loads_values ? std::make_unique<rocksdb_view>(db, fixed, false) : nullptr) {}
 
 rocksdb_view::~rocksdb_view() {
-  if (fixed_)
+  if (fixed_ && heads_)
     db_.db->ReleaseSnapshot(fixed_);
+}
+
+const read_view& rocksdb_view::heads() const {
+  return heads_ ? *heads_ : *this;
+}
+
+/// Returns the reference that this view must follow to show a record of `data`, if any.
+std::optional<value_reference> rocksdb_view::reference_in(std::string_view record) const {
+  return heads_ ? value_reference::decode(record) : std::nullopt;
+}
+
+/// Returns false if the version is gone because the floor has passed `at`. Versions never change,
+/// and a migration may copy one after a snapshot was taken, so this ignores the snapshot.
+bool rocksdb_view::load(std::string_view key, const value_reference& reference, std::int64_t at,
+                        bool fill_cache, rocksdb::PinnableSlice& version) const {
+  rocksdb::ReadOptions options;
+  // Without the cache, a scan would decompress a block again for each version in it.
+  options.fill_cache = fill_cache || reference.place == value_place::block;
+  version.Reset();
+  auto status = db_.get_value(options, reference.place, key, reference.revision, version);
+  if (status.IsNotFound() && at < db_.floor)
+    return false;
+  if (status.IsNotFound() || (status.ok() && !reference.matches(text(version))))
+    status = rocksdb::Status::Corruption("the value written at revision "
+                                         + std::to_string(reference.revision)
+                                         + " is missing or differs from its hash");
+  check(status, db_, "read", family::data);
+  return true;
 }
 
 read_view::found rocksdb_view::get_version(std::string_view key, std::int64_t at,
@@ -56,6 +86,13 @@ read_view::found rocksdb_view::get_version(std::string_view key, std::int64_t at
   if (status.IsNotFound())
     return found::no;
   check(status, db_, "read", family::data);
+  if (const auto reference = reference_in(value)) {
+    rocksdb::PinnableSlice version{&value};
+    if (!load(key, *reference, at, true, version))
+      return found::below_floor;
+    if (version.IsPinned())
+      value = text(version);
+  }
   return found::yes;
 }
 
@@ -92,11 +129,22 @@ std::optional<read_view::found> rocksdb_view::get_cached_version(std::string_vie
   count_nothing();
   value.clear();
   rocksdb::PinnableSlice pinned{&value};
-  const auto status = db_.db->Get(options, db_.handle(family::data), slice(key), &pinned);
+  auto status = db_.db->Get(options, db_.handle(family::data), slice(key), &pinned);
   if (at < db_.floor)
     return found::below_floor;
   if (status.IsNotFound())
     return found::no;
+  if (const auto reference = reference_in(status.ok() ? text(pinned) : "")) {
+    if (reference->value_bytes > max_bytes)
+      return std::nullopt;
+    options.timestamp = nullptr;
+    options.snapshot = nullptr;
+    pinned.Reset();
+    value.clear();
+    status = db_.get_value(options, reference->place, key, reference->revision, pinned);
+    if (!reference->matches(text(pinned)))
+      return std::nullopt;
+  }
   // If the key's file is not open, RocksDB 7.8 reports OK and an empty value instead of Incomplete
   // (RocksDB pull request 12443). Errors are left to `get_version`.
   if (!status.ok() || pinned.empty() || pinned.size() > max_bytes)
@@ -109,26 +157,34 @@ std::optional<read_view::found> rocksdb_view::get_cached_version(std::string_vie
 read_view::found rocksdb_view::visit_versions(std::string_view begin,
                                               std::optional<std::string_view> end, std::int64_t at,
                                               const shower& show) const {
-  if (at < db_.floor)
-    return found::below_floor;
-  const auto stamp = db_.seen_from(at);
-  const auto version = stamp.slice();
-  auto options = read_options();
-  options.timestamp = &version;
-  return scan(options, family::data, begin, end, at, show);
+  return visit_at(begin, end, at, true, show);
 }
 
 read_view::found rocksdb_view::visit_uncached(std::string_view begin,
                                               std::optional<std::string_view> end, std::int64_t at,
                                               const shower& show) const {
+  return visit_at(begin, end, at, false, show);
+}
+
+read_view::found rocksdb_view::visit_at(std::string_view begin, std::optional<std::string_view> end,
+                                        std::int64_t at, bool fill_cache,
+                                        const shower& show) const {
   if (at < db_.floor)
     return found::below_floor;
   const auto stamp = db_.seen_from(at);
   const auto version = stamp.slice();
   auto options = read_options();
   options.timestamp = &version;
-  options.fill_cache = false;
-  return scan(options, family::data, begin, end, at, show);
+  options.fill_cache = fill_cache;
+  rocksdb::PinnableSlice loaded;
+  bool is_removed = false;
+  const auto result =
+    scan(options, family::data, begin, end, at, [&](std::string_view key, std::string_view record) {
+      const auto reference = reference_in(record);
+      is_removed = reference && !load(key, *reference, at, fill_cache, loaded);
+      return !is_removed && show(key, reference ? text(loaded) : record);
+    });
+  return is_removed ? found::below_floor : result;
 }
 
 /// `Next` costs a fraction of `Seek`, but only if little lies between two keys. So it may skip a
@@ -150,6 +206,7 @@ read_view::found rocksdb_view::visit_known(std::span<const std::string_view> key
       check(entry->status(), db_, "scan", family::data);
     return entry->Valid() && text(entry->key()) == key;
   };
+  rocksdb::PinnableSlice loaded;
   std::size_t seeks_left = 1;
   std::size_t backoff = 0;
   for (const auto key : keys) {
@@ -163,7 +220,10 @@ read_view::found rocksdb_view::visit_known(std::span<const std::string_view> key
       if (!is_at(key))
         return found::no;
     }
-    if (!show(key, text(entry->value())))
+    const auto reference = reference_in(text(entry->value()));
+    if (reference && !load(key, *reference, at, fill_cache, loaded))
+      return found::below_floor;
+    if (!show(key, text(reference ? loaded : entry->value())))
       break;
   }
   return found::yes;
@@ -180,6 +240,7 @@ void rocksdb_view::visit_all_versions(std::string_view begin, std::optional<std:
   options.timestamp = &to;
   options.fill_cache = fill_cache;
   std::string previous;
+  rocksdb::PinnableSlice loaded;
   scan(options, family::data, begin, end, INT64_MAX,
        [&](std::string_view internal, std::string_view value) {
          // With a range of timestamps RocksDB returns internal keys: the user key, the timestamp,
@@ -195,8 +256,13 @@ void rocksdb_view::visit_all_versions(std::string_view begin, std::optional<std:
          if (key.empty() || stamped == previous)
            return true;
          previous = stamped;
-         return visitor(key, static_cast<std::int64_t>(stamp / db_.per_revision),
-                        type == 1 || type == 17 ? std::optional{value} : std::nullopt);
+         const auto at = static_cast<std::int64_t>(stamp / db_.per_revision);
+         if (type != 1 && type != 17)
+           return visitor(key, at, std::nullopt);
+         const auto reference = reference_in(value);
+         // A value that the floor hides may be removed before its reference.
+         return (reference && !load(key, *reference, at - 1, fill_cache, loaded))
+                || visitor(key, at, reference ? text(loaded) : value);
        });
 }
 

@@ -1,6 +1,7 @@
 #pragma once
 
 #include "storage/engine/engine.hpp"
+#include "storage/engine/value_reference.hpp"
 
 #include <cstdint>
 #include <memory>
@@ -17,12 +18,15 @@ struct rocksdb_database;
 class rocksdb_view final : public read_view {
 public:
   /// @param fixed is released with the view; none: whatever is written meanwhile is seen.
-  rocksdb_view(const rocksdb_database& db, const rocksdb::Snapshot* fixed);
+  /// @param loads_values false in the result of `heads`, which shares the snapshot.
+  rocksdb_view(const rocksdb_database& db, const rocksdb::Snapshot* fixed,
+               bool loads_values = true);
   ~rocksdb_view() override;
 
   rocksdb_view(const rocksdb_view&) = delete;
   rocksdb_view& operator=(const rocksdb_view&) = delete;
 
+  const read_view& heads() const override;
   found get_version(std::string_view key, std::int64_t at, std::string& value) const override;
   std::optional<found> get_cached_version(std::string_view key, std::int64_t at,
                                           std::size_t max_bytes, std::string& value) const override;
@@ -52,11 +56,18 @@ private:
                       std::string& value, std::string* written_at = nullptr) const;
   rocksdb::Status get_blob(const rocksdb::ReadOptions& options, std::string_view key,
                            const rocksdb::Slice& written_at, std::string& value) const;
+  std::optional<value_reference> reference_in(std::string_view record) const;
+  bool load(std::string_view key, const value_reference& reference, std::int64_t at,
+            bool fill_cache, rocksdb::PinnableSlice& version) const;
+  found visit_at(std::string_view begin, std::optional<std::string_view> end, std::int64_t at,
+                 bool fill_cache, const shower& show) const;
   found scan(rocksdb::ReadOptions options, family where, std::string_view begin,
              std::optional<std::string_view> end, std::int64_t at, const shower& show) const;
 
   const rocksdb_database& db_;
   const rocksdb::Snapshot* const fixed_;
+  /// Null in a view that loads no values.
+  const std::unique_ptr<const rocksdb_view> heads_;
 };
 
 } // namespace troupe::storage

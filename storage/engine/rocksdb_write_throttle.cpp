@@ -15,7 +15,7 @@ constexpr int memtable_delay_count = 4;
 
 write_stall stall_of(const rocksdb_backlog& backlog) {
   if (backlog.l0_files >= rocksdb_backlog::l0_delay_files)
-    return {write_stall::delayed, name(backlog.l0_family), "too many L0 files"};
+    return {write_stall::delayed, backlog.l0_family, "too many L0 files"};
   if (backlog.sealed_memtables >= memtable_delay_count)
     return {write_stall::delayed, name(family::data), "too many memtables waiting for flush"};
   return {};
@@ -25,20 +25,19 @@ write_stall stall_of(const rocksdb_backlog& backlog) {
 
 rocksdb_backlog rocksdb_backlog::of(const rocksdb_database& database) {
   using properties = rocksdb::DB::Properties;
-  const auto number = [&](family where, const std::string& property) {
+  const auto number = [&](rocksdb::ColumnFamilyHandle* where, const std::string& property) {
     std::string value;
-    return database.db->GetProperty(database.handle(where), property, &value) ? std::stoi(value)
-                                                                              : 0;
+    return database.db->GetProperty(where, property, &value) ? std::stoi(value) : 0;
   };
   rocksdb_backlog result;
-  result.sealed_memtables = number(family::data, properties::kNumImmutableMemTable);
-  for (std::size_t i = 0; i < family_count; ++i) {
-    const auto where = static_cast<family>(i);
+  auto* data = database.handle(family::data);
+  result.sealed_memtables = number(data, properties::kNumImmutableMemTable);
+  for (auto* where : database.families()) {
     const auto files = number(where, properties::kNumFilesAtLevelPrefix + "0")
-                       - (where == family::data ? 0 : l0_extra_files);
+                       - (where == data ? 0 : l0_extra_files);
     if (files > result.l0_files) {
       result.l0_files = files;
-      result.l0_family = where;
+      result.l0_family = where->GetName();
     }
   }
   return result;

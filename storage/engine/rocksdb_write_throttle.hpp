@@ -6,6 +6,7 @@
 #include <chrono>
 #include <cstdint>
 #include <functional>
+#include <string_view>
 #include <utility>
 
 namespace troupe::storage {
@@ -23,7 +24,7 @@ struct rocksdb_backlog {
 
   /// Of `l0_family`, which has the most, without `l0_extra_files`.
   int l0_files = 0;
-  family l0_family = family::data;
+  std::string_view l0_family;
   int sealed_memtables = 0;
 
   static rocksdb_backlog of(const rocksdb_database& database);

@@ -16,7 +16,7 @@ public:
   cached_key(const key_value_view& kv, bool with_value)
       : head{kv.create_revision, kv.mod_revision, kv.version, kv.lease},
         key_bytes_(static_cast<std::uint32_t>(kv.key.size())),
-        value_bytes_(with_value ? static_cast<std::uint32_t>(kv.value.size()) : no_value),
+        value_bytes_(static_cast<std::uint32_t>(kv.value_bytes())), has_value_(with_value),
         bytes_(std::make_shared_for_overwrite<buffer>(key_bytes_ + value_bytes())) {
     kv.key.copy(bytes_.get(), key_bytes_);
     kv.value.copy(bytes_.get() + key_bytes_, value_bytes());
@@ -27,9 +27,10 @@ public:
   }
 
   bool has_value() const {
-    return value_bytes_ != no_value;
+    return has_value_;
   }
 
+  /// 0 unless `has_value()`.
   std::size_t value_bytes() const {
     return has_value() ? value_bytes_ : 0;
   }
@@ -37,7 +38,8 @@ public:
   /// The value is empty unless `has_value()`.
   key_value_view view() const {
     const std::string_view value{bytes_.get() + key_bytes_, value_bytes()};
-    return {key(), value, head.create_revision, head.mod_revision, head.version, head.lease};
+    return {key(),        value,      head.create_revision,       head.mod_revision,
+            head.version, head.lease, value_bytes_ - value.size()};
   }
 
   /// An estimate that includes the reference counts and the allocator's padding.
@@ -56,10 +58,9 @@ private:
   // NOLINTNEXTLINE(modernize-avoid-c-arrays): the bytes and their count share one allocation
   using buffer = char[];
 
-  static constexpr std::uint32_t no_value = UINT32_MAX;
-
   std::uint32_t key_bytes_;
-  std::uint32_t value_bytes_;
+  std::uint32_t value_bytes_ : 31;
+  bool has_value_ : 1;
   std::shared_ptr<buffer> bytes_;
 };
 

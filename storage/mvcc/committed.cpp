@@ -54,20 +54,19 @@ std::optional<errc> committed::get_cached(std::string_view key, std::int64_t at,
   return to_errc(*result);
 }
 
-errc committed::visit(const key_range& range, std::int64_t at,
-                      const std::function<bool(const key_value_view&)>& show) const {
-  return scan(range, at,
-              mode_ == scan_mode::keys_only ? scan_fields::key_and_head : scan_fields::all, show);
-}
-
 errc committed::scan(const key_range& range, std::int64_t at, scan_fields fields,
-                     const range_scan::visitor& show) const {
+                     const key_visitor& show) const {
   if (range.single()) {
-    std::optional<key_value> found;
-    const auto error = get(range.begin, at, found);
-    if (found)
-      show(found->view());
-    return error;
+    const bool needs_value = fields == scan_fields::all;
+    std::string record;
+    const auto result = (needs_value ? view_ : view_.heads()).get_version(range.begin, at, record);
+    if (meter_ != nullptr)
+      meter_->add(range.begin.size() + record.size());
+    if (result == found_t::yes) {
+      const auto kv = decode_version(range.begin, record);
+      show(needs_value ? kv : kv.without_value());
+    }
+    return to_errc(result);
   }
   if (at < engine_.floor())
     return errc::compacted;
@@ -76,9 +75,9 @@ errc committed::scan(const key_range& range, std::int64_t at, scan_fields fields
 
 errc committed::visit_keys(const key_range& range, std::int64_t at,
                            const std::function<bool(std::string_view)>& show) const {
-  return to_errc(
-    view_.visit_uncached(range.begin, end_of(range), at,
-                         [&](std::string_view key, std::string_view) { return show(key); }));
+  return to_errc(view_.heads().visit_uncached(
+    range.begin, end_of(range), at,
+    [&](std::string_view key, std::string_view) { return show(key); }));
 }
 
 errc committed::count(const key_range& range, std::int64_t at, std::int64_t& keys) const {

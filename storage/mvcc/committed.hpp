@@ -3,7 +3,6 @@
 #include "storage/engine/engine.hpp"
 #include "storage/mvcc/count_index.hpp"
 #include "storage/mvcc/range_scan.hpp"
-#include "storage/mvcc/snapshot.hpp"
 
 #include <cstdint>
 #include <optional>
@@ -19,11 +18,6 @@ public:
   committed(const storage::engine& engine, count_index& counts, range_cache& ranges)
       : engine_(engine), view_(engine.latest()), counts_(counts), ranges_(ranges) {}
 
-  /// See `snapshot::with`.
-  void set_mode(scan_mode mode) {
-    mode_ = mode;
-  }
-
   void set_meter(scan_meter* meter) {
     meter_ = meter;
   }
@@ -32,16 +26,14 @@ public:
   /// See `snapshot::get_cached`.
   std::optional<errc> get_cached(std::string_view key, std::int64_t at, std::size_t max_bytes,
                                  std::optional<key_value>& found) const;
-  errc visit(const key_range& range, std::int64_t at,
-             const std::function<bool(const key_value_view&)>& show) const;
-  /// For the count index. Does not fill the engine's cache, because it also reads the values.
+  errc scan(const key_range& range, std::int64_t at, scan_fields fields,
+            const key_visitor& show) const;
+  /// For the count index. Does not fill the engine's cache.
   errc visit_keys(const key_range& range, std::int64_t at,
                   const std::function<bool(std::string_view)>& show) const;
   errc count(const key_range& range, std::int64_t at, std::int64_t& keys) const;
 
 private:
-  errc scan(const key_range& range, std::int64_t at, scan_fields fields,
-            const range_scan::visitor& show) const;
   errc count_unindexed(const key_range& range, std::int64_t at, std::int64_t& keys) const;
   errc walk(const key_range& range, std::int64_t at, std::int64_t& keys) const;
 
@@ -49,7 +41,6 @@ private:
   const storage::read_view& view_;
   count_index& counts_;
   range_cache& ranges_;
-  scan_mode mode_ = scan_mode::cached;
   scan_meter* meter_ = nullptr;
 };
 

@@ -1,17 +1,12 @@
 #include "storage/mvcc/digest.hpp"
 
 #include "messages/ensure.hpp"
+#include "storage/engine/value_reference.hpp"
 #include "storage/mvcc/record.hpp"
 #include "storage/mvcc/store_summary.hpp"
 
 #include <array>
 #include <boost/endian/conversion.hpp>
-#include <xxhash.h>
-
-// Selects AVX2 or AVX-512 at run time. The hashes are the same.
-#if defined(__x86_64__) && __has_include(<xxh_x86dispatch.h>)
-#include <xxh_x86dispatch.h>
-#endif
 
 namespace troupe::mvcc {
 
@@ -19,15 +14,13 @@ namespace {
 
 static_assert(static_cast<std::size_t>(storage::family::data) == 0, "a walk begins with the keys");
 
-std::uint64_t hash_of(std::string_view bytes) {
-  return XXH3_64bits(bytes.data(), bytes.size());
-}
+using storage::hash_bytes;
 
 template <class... Numbers>
 std::uint64_t hash_of_numbers(Numbers... numbers) {
   const std::array<std::uint64_t, sizeof...(numbers)> all{
     boost::endian::native_to_little(static_cast<std::uint64_t>(numbers))...};
-  return XXH3_64bits(all.data(), sizeof all);
+  return hash_bytes({reinterpret_cast<const char*>(all.data()), sizeof all});
 }
 
 // What a link of the chain is about, beside the families.
@@ -41,26 +34,29 @@ std::string after(std::string_view key) {
   return next;
 }
 
-} // namespace
-
-std::uint64_t hash_of(const key_value_view& kv) {
-  return hash_of_numbers(hash_of(kv.key), hash_of(kv.value), kv.create_revision, kv.mod_revision,
+std::uint64_t hash_of(const key_value_view& kv, std::uint64_t value_hash) {
+  return hash_of_numbers(hash_bytes(kv.key), value_hash, kv.create_revision, kv.mod_revision,
                          kv.version, kv.lease.value);
 }
 
+} // namespace
+
+std::uint64_t hash_of(const key_value_view& kv) {
+  return hash_of(kv, hash_bytes(kv.value));
+}
+
 std::uint64_t hash_of_version(std::string_view key, std::string_view record) {
-  key_head head;
-  const auto skip = decode_head(record, head);
-  return hash_of(key_value_view{key, record.substr(skip), head.create_revision, head.mod_revision,
-                                head.version, head.lease});
+  const auto kv = decode_version(key, record);
+  const auto reference = storage::value_reference::decode(record);
+  return hash_of(kv, reference ? reference->value_hash : hash_bytes(kv.value));
 }
 
 void state_digest::put(storage::family where, std::string_view key, std::string_view value) {
-  records = hash_of_numbers(records, where, hash_of(key), hash_of(value));
+  records = hash_of_numbers(records, where, hash_bytes(key), hash_bytes(value));
 }
 
 void state_digest::erase(storage::family where, std::string_view key) {
-  records = hash_of_numbers(records, erased | static_cast<std::uint64_t>(where), hash_of(key));
+  records = hash_of_numbers(records, erased | static_cast<std::uint64_t>(where), hash_bytes(key));
 }
 
 void state_digest::compact(std::int64_t floor) {
@@ -105,7 +101,7 @@ void digest_walk::step_records(std::size_t max_records) {
   view_.visit(where, next_, std::nullopt, [&](std::string_view key, std::string_view value) {
     if (is_member_local(where, key))
       return true;
-    records_ = hash_of_numbers(records_, where, hash_of(key), hash_of(value));
+    records_ = hash_of_numbers(records_, where, hash_bytes(key), hash_bytes(value));
     if (++seen < max_records)
       return true;
     next_ = after(key);

@@ -13,7 +13,7 @@ namespace {
 
 using storage::family;
 
-key_head head_of(const key_value& kv) {
+key_head head_of(const key_value_view& kv) {
   return {kv.create_revision, kv.mod_revision, kv.version, kv.lease};
 }
 
@@ -46,31 +46,32 @@ errc open_batch::get(std::string_view key, std::int64_t at, std::optional<key_va
   return below_.get(key, std::min(at, committed_revision_), found);
 }
 
-errc open_batch::visit(const key_range& range, std::int64_t at,
-                       const std::function<bool(const key_value_view&)>& show) const {
+errc open_batch::scan(const key_range& range, std::int64_t at, scan_fields fields,
+                      const key_visitor& show) const {
   auto touched = overlay_.begin(range);
   const auto end = overlay_.end(range);
   if (touched == end || at <= committed_revision_)
-    return below_.visit(range, std::min(at, committed_revision_), show);
+    return below_.scan(range, std::min(at, committed_revision_), fields, show);
   bool more = true;
   const auto show_event = [&](const event* e) {
     if (e && e->kind == event::type::put)
       more = show(e->kv.view());
   };
-  const auto result = below_.visit(range, committed_revision_, [&](const key_value_view& kv) {
-    for (; more && touched != end && overlay_.key(*touched) < kv.key; ++touched)
-      show_event(overlay_.as_of(*touched, at));
-    if (!more)
-      return false;
-    const event* over = nullptr;
-    if (touched != end && overlay_.key(*touched) == kv.key)
-      over = overlay_.as_of(*touched++, at);
-    if (over)
-      show_event(over);
-    else
-      more = show(kv);
-    return more;
-  });
+  const auto result =
+    below_.scan(range, committed_revision_, fields, [&](const key_value_view& kv) {
+      for (; more && touched != end && overlay_.key(*touched) < kv.key; ++touched)
+        show_event(overlay_.as_of(*touched, at));
+      if (!more)
+        return false;
+      const event* over = nullptr;
+      if (touched != end && overlay_.key(*touched) == kv.key)
+        over = overlay_.as_of(*touched++, at);
+      if (over)
+        show_event(over);
+      else
+        more = show(kv);
+      return more;
+    });
   for (; result == errc::none && more && touched != end; ++touched)
     show_event(overlay_.as_of(*touched, at));
   return result;
@@ -148,16 +149,23 @@ void open_batch::move_attachment(std::string_view key, lease_id from, lease_id t
 
 head_cache::slot& open_batch::head(std::string_view key) {
   auto& slot = heads_.at(key);
-  if (slot.is == head_cache::known::no) {
-    std::optional<key_value> found;
-    ensure(get(key, state_.revision, found) == errc::none, "the newest revision is readable");
-    slot.is = found ? head_cache::known::present : head_cache::known::absent;
-    if (found) {
-      slot.head = head_of(*found);
-      slot.hash = hash_of(found->view());
-      slot.value_bytes = found->value.size();
-    }
+  if (slot.is != head_cache::known::no)
+    return slot;
+  const auto fill = [&](const key_value_view& kv, std::uint64_t hash) {
+    slot = {head_cache::known::present, head_of(kv), hash, kv.value_bytes()};
+  };
+  if (const auto* touched = overlay_.find(key)) {
+    if (const auto* last = overlay_.as_of(*touched, state_.revision);
+        last->kind == event::type::put)
+      fill(last->kv.view(), hash_of(last->kv.view()));
+  } else {
+    const auto found = engine_.latest().heads().get_version(key, committed_revision_, record_);
+    ensure(found != storage::read_view::found::below_floor, "the newest revision is readable");
+    if (found == storage::read_view::found::yes)
+      fill(decode_version(key, record_), hash_of_version(key, record_));
   }
+  if (slot.is == head_cache::known::no)
+    slot.is = head_cache::known::absent;
   return slot;
 }
 
@@ -187,7 +195,7 @@ void open_batch::add(event e, bool existed) {
 /// record of its event.
 void open_batch::keep_replaced(const event& earlier) {
   std::string version;
-  encode_version(head_of(earlier.kv), earlier.kv.value, version);
+  encode_version(head_of(earlier.kv.view()), earlier.kv.value, version);
   write_event(earlier, version);
 }
 
@@ -208,7 +216,7 @@ void open_batch::raise_feature_level(std::uint32_t level) {
   // bypasses the digest.
   if (storage::has_one_timestamp_per_revision(engine_.latest()))
     batch_->put(family::meta, storage::timestamps_key, "1");
-  put(family::meta, storage::format_key, std::to_string(storage::leveled_store_format));
+  put(family::meta, storage::format_key, storage::format_at(level));
   put(family::meta, storage::feature_level_key, std::to_string(level));
   feature_level_ = level;
 }
@@ -327,7 +335,7 @@ void open_batch::write_versions() {
   overlay_.visit([this](const event& e) {
     if (e.kind == event::type::deletion)
       return batch_->erase_version(e.kv.key, e.at.main);
-    encode_version(head_of(e.kv), e.kv.value, record_, stamp_of(e));
+    encode_version(head_of(e.kv.view()), e.kv.value, record_, stamp_of(e));
     batch_->put_version(e.kv.key, e.at.main, record_);
   });
 }

@@ -33,8 +33,8 @@ public:
 
   // Reads as `source` describes them, at most at state().revision.
   errc get(std::string_view key, std::int64_t at, std::optional<key_value>& found) const;
-  errc visit(const key_range& range, std::int64_t at,
-             const std::function<bool(const key_value_view&)>& show) const;
+  errc scan(const key_range& range, std::int64_t at, scan_fields fields,
+            const key_visitor& show) const;
   errc count(const key_range& range, std::int64_t at, std::int64_t& keys) const;
 
   /// As `store::set_stamp`.

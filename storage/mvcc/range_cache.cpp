@@ -119,10 +119,9 @@ void range_cache::apply_change(const cached_key& change, const key_value* with_v
     if (in.keys.size() > page_keys_)
       split(in);
     update_overhead(in);
-  } else if (place->has_value()) {
-    replace(*place, with_value != nullptr ? cached_key{with_value->view(), true} : change);
   } else {
-    place->head = change.head;
+    const bool keeps_value = place->has_value() && with_value != nullptr;
+    replace(*place, keeps_value ? cached_key{with_value->view(), true} : change);
   }
 }
 

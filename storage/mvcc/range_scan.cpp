@@ -12,12 +12,6 @@ namespace {
 /// A long scan passes its keys to the cache in portions of this size.
 constexpr std::size_t bytes_per_load = std::size_t{256} << 10;
 
-key_value_view decode_version(std::string_view key, std::string_view record) {
-  key_head head;
-  record.remove_prefix(decode_head(record, head));
-  return {key, record, head.create_revision, head.mod_revision, head.version, head.lease};
-}
-
 } // namespace
 
 errc range_scan::run(key_range range) {
@@ -83,7 +77,8 @@ errc range_scan::show_cached() {
   const auto take = [&](std::string_view key, std::string_view record) {
     const auto kv = decode_version(key, record);
     fetched += {1, record.size()};
-    if (kv.value.size() < part_.wanted_value_bytes && next->head.mod_revision <= at_)
+    if (fields_ == scan_fields::all && kv.value.size() < part_.wanted_value_bytes
+        && next->head.mod_revision <= at_)
       wanted.emplace_back(kv, true);
     show(kv);
     ++next;
@@ -102,7 +97,8 @@ errc range_scan::show_cached() {
                                      + " is missing at revision " + std::to_string(at_)};
     show_complete_and_pause();
   }
-  cache_.record_fetch(incomplete.front(), fetched, std::move(wanted));
+  if (fields_ == scan_fields::all)
+    cache_.record_fetch(incomplete.front(), fetched, std::move(wanted));
   return errc::none;
 }
 
@@ -156,9 +152,11 @@ errc range_scan::scan_engine(key_range range, const storage::read_view::shower& 
 }
 
 bool range_scan::show(const key_value_view& kv) {
+  // Always omitted, so that no caller comes to rely on the values that happen to be at hand.
+  const auto shown = fields_ == scan_fields::all ? kv : kv.without_value();
   if (meter_ != nullptr)
-    meter_->count(kv.key.size() + kv.value.size());
-  stopped_ = !show_(kv);
+    meter_->count(shown.key.size() + shown.value.size());
+  stopped_ = !show_(shown);
   return !stopped_;
 }
 

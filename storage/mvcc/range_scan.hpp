@@ -7,7 +7,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <functional>
 
 namespace troupe::mvcc {
 
@@ -19,12 +18,11 @@ enum class scan_fields : std::uint8_t { key, key_and_head, all };
 /// iterator open while its meter suspends it.
 class range_scan {
 public:
-  using visitor = std::function<bool(const key_value_view&)>;
-
   /// The references must outlive the scan. `show` runs without a lock, and may use the store.
   range_scan(const storage::read_view& view, range_cache& cache, std::int64_t at,
-             scan_fields fields, const visitor& show, scan_meter* meter)
-      : view_(view), cache_(cache), at_(at), fields_(fields), show_(show), meter_(meter) {}
+             scan_fields fields, const key_visitor& show, scan_meter* meter)
+      : view_(fields == scan_fields::all ? view : view.heads()), cache_(cache), at_(at),
+        fields_(fields), show_(show), meter_(meter) {}
 
   /// As `source::visit`. Returns errc::compacted after some keys if the engine's floor passes the
   /// revision meanwhile. @throws storage_error data_damaged if the engine lacks a cached key.
@@ -43,7 +41,7 @@ private:
   range_cache& cache_;
   const std::int64_t at_;
   const scan_fields fields_;
-  const visitor& show_;
+  const key_visitor& show_;
   /// May be null.
   scan_meter* const meter_;
   range_cache::part part_;

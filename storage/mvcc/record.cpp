@@ -2,6 +2,7 @@
 
 #include "messages/ensure.hpp"
 #include "messages/varint.hpp"
+#include "storage/engine/value_reference.hpp"
 #include "storage/storage_error.hpp"
 
 #include <google/protobuf/io/coded_stream.h>
@@ -61,10 +62,15 @@ std::string_view take_stamp(std::string_view& record) {
   return std::exchange(record, record.substr(size)).substr(0, size);
 }
 
-/// A mod revision is never 0, so that byte marks a version with a stamp.
+/// A mod revision is never 0, so that byte marks a version with a stamp, or a reference.
 std::string_view take_version_stamp(std::string_view& record) {
   if (!record.starts_with('\0'))
     return {};
+  if (const auto reference = storage::value_reference::decode(record)) {
+    record = reference->head;
+    if (!record.starts_with('\0'))
+      return {};
+  }
   record.remove_prefix(1);
   return take_stamp(record);
 }
@@ -103,6 +109,19 @@ std::size_t decode_head(std::string_view record, key_head& head) {
     damaged("a version of a key");
   head.create_revision = head.mod_revision - age;
   return size - record.size() + static_cast<std::size_t>(from.CurrentPosition());
+}
+
+key_value_view decode_version(std::string_view key, std::string_view record) {
+  key_head head;
+  const auto value = record.substr(decode_head(record, head));
+  const auto reference = storage::value_reference::decode(record);
+  return {key,
+          value,
+          head.create_revision,
+          head.mod_revision,
+          head.version,
+          head.lease,
+          reference ? reference->value_bytes : 0};
 }
 
 event_key::event_key(revision at) {

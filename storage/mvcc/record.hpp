@@ -28,8 +28,11 @@ void encode_version(const key_head& head, std::string_view value, std::string& o
 /// Returns the encoded stamp of a version. Empty if it has none.
 std::string_view stamp_of_version(std::string_view record);
 
-/// @returns how many bytes of `record` stand before the user's value.
+/// Returns how many bytes of `record` stand before the user's value.
 std::size_t decode_head(std::string_view record, key_head& head);
+
+/// Decodes a record of `data`. The value is omitted if the record is a reference to it.
+key_value_view decode_version(std::string_view key, std::string_view record);
 
 /// The key of `events`: orders like the revision.
 class event_key {

@@ -21,11 +21,7 @@ public:
       place_ = all_.revisions_.insert(published);
     }
 
-    hold(const hold& other) : all_(other.all_) {
-      const std::scoped_lock lock{all_.mutex_};
-      place_ = all_.revisions_.insert(other.revision());
-    }
-
+    hold(const hold&) = delete;
     hold& operator=(const hold&) = delete;
 
     ~hold() {

@@ -7,19 +7,10 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
-#include <memory>
 
 namespace troupe::mvcc {
 
 struct event_record;
-
-/// How a snapshot reads ranges.
-enum class scan_mode : std::uint8_t {
-  /// Keys and values, through the `range_cache`.
-  cached,
-  /// The same, but `visit` may show empty values, which saves reading them.
-  keys_only
-};
 
 /// What was committed when it was made: revision() and compacted() stay as they are, whatever is
 /// written meanwhile. For one thread at a time; must end before its store. It keeps revision()
@@ -32,9 +23,6 @@ public:
   virtual std::optional<errc> get_cached(std::string_view key, std::int64_t at,
                                          std::size_t max_bytes,
                                          std::optional<key_value>& found) const = 0;
-
-  /// Returns a copy that reads ranges in `mode`.
-  virtual std::unique_ptr<snapshot> with(scan_mode mode) const = 0;
 
   /// Changes below it may be gone, and are for good soon: at least compacted(), and above it once a
   /// later compaction has begun.

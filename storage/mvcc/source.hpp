@@ -5,6 +5,7 @@
 #include "storage/mvcc/key_range.hpp"
 #include "storage/mvcc/skipped_revisions.hpp"
 
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <optional>
@@ -21,7 +22,19 @@ struct key_value_view {
   std::int64_t mod_revision = 0;
   std::int64_t version = 0;
   lease_id lease;
+  /// The size of a value that was left out. `value` is then empty.
+  std::size_t omitted_bytes = 0;
+
+  std::size_t value_bytes() const {
+    return value.size() + omitted_bytes;
+  }
+
+  key_value_view without_value() const {
+    return {key, {}, create_revision, mod_revision, version, lease, value_bytes()};
+  }
 };
+
+using key_visitor = std::function<bool(const key_value_view&)>;
 
 /// The same, owned.
 struct key_value {
@@ -63,8 +76,27 @@ public:
                    std::optional<key_value>& found) const = 0;
 
   /// Shows the keys of `range` that exist at `at`, ascending, until `show` returns false.
-  virtual errc visit(const key_range& range, std::int64_t at,
-                     const std::function<bool(const key_value_view&)>& show) const = 0;
+  virtual errc visit(const key_range& range, std::int64_t at, const key_visitor& show) const = 0;
+
+  /// As `visit`, but may leave the values out. A store then reads no large value.
+  virtual errc visit_heads(const key_range& range, std::int64_t at, const key_visitor& show) const {
+    return visit(range, at, show);
+  }
+
+  /// Calls `visit` or `visit_heads`.
+  errc scan(const key_range& range, std::int64_t at, bool needs_values,
+            const key_visitor& show) const {
+    return needs_values ? visit(range, at, show) : visit_heads(range, at, show);
+  }
+
+  /// As `get`, without the value. The result refers to `key`.
+  errc get_head(std::string_view key, std::int64_t at, std::optional<key_value_view>& found) const {
+    found.reset();
+    return visit_heads(key_range::of(key, {}), at, [&](const key_value_view& kv) {
+      found.emplace(kv.without_value()).key = key;
+      return false;
+    });
+  }
 
   /// How many keys of `range` exist at `at`; exact, and for recent revisions without walking over
   /// them.

@@ -5,6 +5,7 @@
 #include "storage/mvcc/change_journal.hpp"
 #include "storage/mvcc/committed.hpp"
 #include "storage/mvcc/event_sequence.hpp"
+#include "storage/mvcc/garbage_map.hpp"
 #include "storage/mvcc/lease_key.hpp"
 #include "storage/mvcc/obsolete_versions.hpp"
 #include "storage/mvcc/open_batch.hpp"
@@ -14,6 +15,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <functional>
 #include <list>
 #include <mutex>
 #include <utility>
@@ -59,7 +61,7 @@ bool is_plain(family where, std::string_view key) {
 
 bool has_keys(const storage::read_view& view) try {
   bool any = false;
-  view.visit_versions({}, std::nullopt, INT64_MAX, [&](std::string_view, std::string_view) {
+  view.heads().visit_versions({}, std::nullopt, INT64_MAX, [&](std::string_view, std::string_view) {
     any = true;
     return false;
   });
@@ -113,6 +115,7 @@ public:
   std::atomic<const skipped_revisions*> skipped = &all_skipped.back();
   /// Versions that became obsolete above the engine's floor.
   obsolete_versions obsolete;
+  garbage_map garbage;
 
   /// Guards the next three.
   std::mutex removing;
@@ -131,6 +134,7 @@ public:
   // @pre `removing` is held.
   void measure_obsolete_at_open();
   bool worth_rewriting(std::uint64_t max_rewrite_ratio) const;
+  bool rewrite_dense_ranges();
   history_removal remove_history(bool all, std::uint64_t max_rewrite_ratio);
 };
 
@@ -165,10 +169,16 @@ public:
     return readable == errc::none ? of_.batch.get(key, at, found) : readable;
   }
 
-  errc visit(const key_range& range, std::int64_t at,
-             const std::function<bool(const key_value_view&)>& show) const override {
+  errc visit(const key_range& range, std::int64_t at, const key_visitor& show) const override {
     const auto readable = check(at);
-    return readable == errc::none ? of_.batch.visit(range, at, show) : readable;
+    return readable == errc::none ? of_.batch.scan(range, at, scan_fields::all, show) : readable;
+  }
+
+  errc visit_heads(const key_range& range, std::int64_t at,
+                   const key_visitor& show) const override {
+    const auto readable = check(at);
+    return readable == errc::none ? of_.batch.scan(range, at, scan_fields::key_and_head, show)
+                                  : readable;
   }
 
   errc count(const key_range& range, std::int64_t at, std::int64_t& keys) const override {
@@ -197,7 +207,7 @@ public:
       keys.emplace_back(kv.key);
       return true;
     };
-    ensure(visit(range, revision(), note) == errc::none, "the newest revision is readable");
+    ensure(visit_heads(range, revision(), note) == errc::none, "the newest revision is readable");
     std::int64_t deleted = 0;
     for (const auto& key : keys)
       deleted += erase(key) ? 1 : 0;
@@ -208,13 +218,13 @@ public:
     return subs_ > 0;
   }
 
-  std::optional<summary> summarize(std::string_view key) override {
+  std::optional<key_value_view> summarize(std::string_view key) override {
     const auto& slot = of_.batch.head(key);
     if (slot.is != head_cache::known::present)
       return std::nullopt;
     const auto& head = slot.head;
-    return summary{{{}, {}, head.create_revision, head.mod_revision, head.version, head.lease},
-                   slot.value_bytes};
+    return key_value_view{{},           {},         head.create_revision, head.mod_revision,
+                          head.version, head.lease, slot.value_bytes};
   }
 
 private:
@@ -260,10 +270,16 @@ public:
     return readable == errc::none ? below_.get(key, at, found) : readable;
   }
 
-  errc visit(const key_range& range, std::int64_t at,
-             const std::function<bool(const key_value_view&)>& show) const override {
+  errc visit(const key_range& range, std::int64_t at, const key_visitor& show) const override {
     const auto readable = check(at);
-    return readable == errc::none ? below_.visit(range, at, show) : readable;
+    return readable == errc::none ? below_.scan(range, at, scan_fields::all, show) : readable;
+  }
+
+  errc visit_heads(const key_range& range, std::int64_t at,
+                   const key_visitor& show) const override {
+    const auto readable = check(at);
+    return readable == errc::none ? below_.scan(range, at, scan_fields::key_and_head, show)
+                                  : readable;
   }
 
   errc count(const key_range& range, std::int64_t at, std::int64_t& keys) const override {
@@ -275,12 +291,6 @@ public:
                                  std::optional<key_value>& found) const override {
     const auto readable = check(at);
     return readable == errc::none ? below_.get_cached(key, at, max_bytes, found) : readable;
-  }
-
-  std::unique_ptr<mvcc::snapshot> with(scan_mode mode) const override {
-    auto copy = std::make_unique<reader>(*this);
-    copy->below_.set_mode(mode);
-    return copy;
   }
 
   std::int64_t events_floor() const override {
@@ -333,7 +343,8 @@ public:
 
   range_changes changes_of(const key_range& keys, std::int64_t first,
                            std::size_t max_work) const override {
-    auto found = range_changes::read(of_.engine.latest(), keys, first, revision(), max_work);
+    auto found =
+      range_changes::read(of_.engine.latest().heads(), keys, first, revision(), max_work);
     // A compaction keeps the events of its own revision, but not their tombstones.
     const std::int64_t floor = of_.events_floor;
     if (floor <= found.last)
@@ -486,6 +497,7 @@ std::vector<event> store::commit(entry_id applied) {
   state_->ranges.apply(written.events, written.create_revisions);
   state_->counts.add(std::move(written.changes));
   state_->obsolete.append({state_->revision, state_->batch.state().revision, written.obsoleted});
+  state_->garbage.add(written.events);
   state_->revision = state_->batch.state().revision;
   state_->compacted = state_->batch.state().compacted;
   state_->summary.on_commit(state_->batch.state(), written.events, written.obsoleted);
@@ -569,14 +581,37 @@ history_removal store::state::remove_history(bool all, std::uint64_t max_rewrite
   result.floor = engine.floor();
   result.released = obsolete.take_through(result.floor);
   reclaimable += result.released;
-  result.rewritten = all || worth_rewriting(max_rewrite_ratio);
-  engine.compact(result.rewritten);
-  if (result.rewritten) {
+  // A caller that accepts a costlier rewrite wants the sparse garbage removed too.
+  all =
+    all
+    || (max_rewrite_ratio > garbage_map::max_rewrite_ratio && worth_rewriting(max_rewrite_ratio));
+  result.rewritten = !all && rewrite_dense_ranges();
+  all = all || worth_rewriting(max_rewrite_ratio);
+  engine.compact(all);
+  if (all) {
+    result.rewritten = true;
+    garbage.clear(result.floor);
     data_removed_to = result.floor;
     summary.on_reclaimed(std::exchange(reclaimable, {}));
   }
   result.reclaimable_bytes = size_of(reclaimable);
   return result;
+}
+
+/// Returns whether there were any.
+bool store::state::rewrite_dense_ranges() {
+  const auto dense =
+    garbage.take_dense(engine.floor(), std::bind_front(&storage::engine::stored_bytes, &engine));
+  for (const auto& range : dense) {
+    engine.compact_keys(range.begin, range.end);
+    const auto bytes = std::min(range.garbage_bytes, reclaimable.bytes);
+    const storage::version_totals removed{bytes / (reclaimable.bytes / (reclaimable.count + 1) + 1),
+                                          bytes};
+    reclaimable = {reclaimable.count - std::min(removed.count, reclaimable.count),
+                   reclaimable.bytes - bytes};
+    summary.on_reclaimed(removed);
+  }
+  return !dense.empty();
 }
 
 bool store::state::worth_rewriting(std::uint64_t max_rewrite_ratio) const {

@@ -47,15 +47,9 @@ public:
   /// True once something was written.
   virtual bool changed() const = 0;
 
-  /// The metadata of a key.
-  struct summary {
-    /// Without key and value.
-    key_value_view kv;
-    std::size_t value_bytes = 0;
-  };
-
-  /// Returns the key's current metadata, if it exists. A recently used key needs no engine read.
-  virtual std::optional<summary> summarize(std::string_view key) = 0;
+  /// Returns the key's current metadata, if it exists, without key and value. A recently used key
+  /// needs no engine read.
+  virtual std::optional<key_value_view> summarize(std::string_view key) = 0;
 };
 
 struct store_options {
@@ -75,7 +69,7 @@ struct history_removal {
   storage::version_totals released;
   /// Estimate of the bytes of unreachable versions that a later rewrite will reclaim.
   std::uint64_t reclaimable_bytes = 0;
-  /// Whether all of `data` was rewritten.
+  /// Whether some or all versions were rewritten.
   bool rewritten = false;
 };
 
@@ -178,10 +172,10 @@ public:
   bool history_to_remove() const;
 
   /// Removes history below the floor from the engine. Blocks for long; readers and the applier
-  /// continue. Removing obsolete versions rewrites all of `data`, so that is done only if `all`, or
-  /// if it rewrites at most `max_rewrite_ratio` bytes per reclaimed byte. The engine's floor never
-  /// passes a snapshot's revision or a pinned floor. Nor does it pass the floor that survives a
-  /// crash, so replayed entries read what they read the first time.
+  /// continue. Removing obsolete versions rewrites their neighbours. So unless `all`, a key range
+  /// is rewritten only if that takes at most `max_rewrite_ratio` bytes per reclaimed byte. The
+  /// engine's floor never passes a snapshot's revision or a pinned floor. Nor does it pass the
+  /// floor that survives a crash, so replayed entries read what they read the first time.
   history_removal remove_history(bool all, std::uint64_t max_rewrite_ratio = 4);
 
   /// As `remove_history(true)`, but rewrites `data` even if the floor has not moved.

@@ -23,7 +23,8 @@ inline constexpr std::string_view recovery_key = "_recovery";
 /// Whether a record differs between healthy members, and so is part of no hash and of no backup.
 inline bool is_member_local(storage::family where, std::string_view key) {
   return where == storage::family::meta
-         && (key == summary_key || key == recovery_key || key == storage::timestamps_key);
+         && (key == summary_key || key == recovery_key || key == storage::timestamps_key
+             || key == storage::migration_key);
 }
 
 /// Saves the count index and the amount of obsolete versions from time to time, so that a start

@@ -11,12 +11,14 @@
 namespace troupe::quota {
 
 void folder_writes::add(const etcdserverpb::PutRequest& put) {
-  std::optional<mvcc::key_value> current;
+  std::optional<mvcc::key_value_view> current;
   if (applied_.state != troupepb::QuotaUsage::CLOSED)
-    before_->get(put.key(), before_->revision(), current);
+    before_->get_head(put.key(), before_->revision(), current);
   auto growth = std::ssize(put.key()) + std::ssize(put.value());
   if (current)
-    growth = put.ignore_value() ? 0 : std::ssize(put.value()) - std::ssize(current->value);
+    growth = put.ignore_value()
+               ? 0
+               : std::ssize(put.value()) - static_cast<std::int64_t>(current->value_bytes());
   put_keys_.insert(put.key());
   added_keys_ += current ? 0 : 1;
   added_bytes_ += growth;
@@ -27,13 +29,13 @@ void folder_writes::add(const etcdserverpb::PutRequest& put) {
 }
 
 // Counts from the verdict, or from a later compaction, which has freed the earlier updates.
-std::int64_t folder_writes::recent_updates(const mvcc::key_value& current) const {
+std::int64_t folder_writes::recent_updates(const mvcc::key_value_view& current) const {
   const auto since = std::max(applied_.revision, before_->compacted());
   if (current.mod_revision <= since)
     return 0;
-  std::optional<mvcc::key_value> earlier;
+  std::optional<mvcc::key_value_view> earlier;
   if (current.create_revision <= since)
-    before_->get(current.key, since, earlier);
+    before_->get_head(current.key, since, earlier);
   return current.version - (earlier ? earlier->version : 0);
 }
 
@@ -50,12 +52,12 @@ bool folder_writes::is_offset_by(const apply::write_set& writes) const {
   const auto is_offset = [&] { return keys <= 0 && bytes <= max_limited_growth_bytes; };
   for (auto range : deleted.overlapping(folder)) {
     range.begin = std::max(range.begin, folder.begin);
-    before_->visit(range, before_->revision(), [&](const mvcc::key_value_view& kv) {
+    before_->visit_heads(range, before_->revision(), [&](const mvcc::key_value_view& kv) {
       if (!kv.key.starts_with(folder_))
         return false;
       if (!put_keys_.contains(kv.key)) {
         --keys;
-        bytes -= std::ssize(kv.key) + std::ssize(kv.value);
+        bytes -= static_cast<std::int64_t>(kv.key.size() + kv.value_bytes());
       }
       return !is_offset();
     });

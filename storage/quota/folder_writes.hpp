@@ -27,7 +27,7 @@ public:
   bool is_offset_by(const apply::write_set& writes) const;
 
 private:
-  std::int64_t recent_updates(const mvcc::key_value& current) const;
+  std::int64_t recent_updates(const mvcc::key_value_view& current) const;
 
   const mvcc::source* before_;
   std::string_view folder_;

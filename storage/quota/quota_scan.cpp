@@ -23,8 +23,9 @@ std::optional<scan_result> quota_scan::step(std::size_t max_versions) {
       return !rest_;
     };
     try {
-      state_->view().visit_all_versions(std::exchange(rest_, std::nullopt).value_or(range.begin),
-                                        range.end, /*fill_cache=*/false, visit);
+      state_->view().heads().visit_all_versions(
+        std::exchange(rest_, std::nullopt).value_or(range.begin), range.end, /*fill_cache=*/false,
+        visit);
     } catch (const storage::read_error&) {
       // The rest of the prefix is not counted: waiting for a repair would hold back compaction.
       result_.unreadable_prefixes.insert(prefixes_.back());

@@ -19,6 +19,7 @@
 #include <google/protobuf/io/coded_stream.h>
 #include <map>
 #include <optional>
+#include <ranges>
 #include <rocksdb/db.h>
 #include <rocksdb/sst_file_reader.h>
 #include <span>
@@ -34,9 +35,14 @@ namespace {
 constexpr std::size_t blob_header_bytes = 30;
 constexpr std::size_t blob_record_bytes = 32;
 constexpr std::size_t blob_footer_bytes = 32;
-/// Magic number, version 1, column family 1, no TTL, LZ4, and an empty expiration range.
-constexpr std::array<unsigned char, blob_header_bytes> blob_header{0x37, 0x8f, 0x24, 0, 1, 0, 0,
-                                                                   0,    1,    0,    0, 0, 0, 4};
+/// The ids of the column families that have blob files.
+constexpr unsigned char data_id = 1;
+constexpr unsigned char blobs_id = 1 + family_count;
+
+/// Magic number, version 1, the column family, no TTL, LZ4, and an empty expiration range.
+std::array<unsigned char, blob_header_bytes> blob_header(unsigned char family_id) {
+  return {0x37, 0x8f, 0x24, 0, 1, 0, 0, 0, family_id, 0, 0, 0, 0, 4};
+}
 
 std::uint32_t masked_crc(std::span<const std::byte> bytes) {
   return std::rotr(crc32c(bytes), 15) + 0xa282ead8U;
@@ -48,22 +54,34 @@ Number number_at(std::span<const std::byte> bytes, std::size_t at) {
     reinterpret_cast<const unsigned char*>(bytes.subspan(at).data()));
 }
 
-bool has_blob_frame(const file& content) {
+/// Returns the id of the column family in a blob file's header, unless that is damaged.
+std::optional<unsigned char> family_of_blobs(const file& content) {
   if (content.size() < blob_header_bytes + blob_footer_bytes)
+    return std::nullopt;
+  std::array<unsigned char, blob_header_bytes> header{};
+  content.read(0, std::as_writable_bytes(std::span{header}));
+  for (const auto id : {data_id, blobs_id})
+    if (header == blob_header(id))
+      return id;
+  return std::nullopt;
+}
+
+bool has_blob_frame(const file& content) {
+  if (!family_of_blobs(content))
     return false;
-  std::array<std::byte, blob_header_bytes> header{};
   std::array<std::byte, blob_footer_bytes> footer{};
-  content.read(0, header);
   content.read(content.size() - footer.size(), footer);
-  return std::ranges::equal(header, std::as_bytes(std::span{blob_header}))
-         && number_at<std::uint32_t>(footer, 28) == masked_crc(std::span{footer}.first(28));
+  return number_at<std::uint32_t>(footer, 28) == masked_crc(std::span{footer}.first(28));
 }
 
 /// RocksDB reads no blob of a file whose header or footer is damaged, so such a file is copied and
-/// gets new ones.
-void link_blob_file(const std::filesystem::path& from, const std::filesystem::path& to) {
+/// gets new ones. @param family_id a guess, which an intact header replaces.
+void link_blob_file(const std::filesystem::path& from, const std::filesystem::path& to,
+                    unsigned char& family_id) {
   try {
-    if (has_blob_frame(*read_only_file_system{}.open(from.string(), open_mode::existing)))
+    const auto content = read_only_file_system{}.open(from.string(), open_mode::existing);
+    family_id = family_of_blobs(*content).value_or(family_id);
+    if (has_blob_frame(*content))
       return std::filesystem::create_symlink(from, to);
   } catch (const storage_error&) { // NOLINT(bugprone-empty-catch)
     // The copy keeps what comes before the unreadable block.
@@ -75,7 +93,8 @@ void link_blob_file(const std::filesystem::path& from, const std::filesystem::pa
   copy << std::ifstream{from, std::ios::binary}.rdbuf();
   copy.clear();
   copy.write(reinterpret_cast<const char*>(footer.data()), footer.size());
-  copy.seekp(0).write(reinterpret_cast<const char*>(blob_header.data()), blob_header.size());
+  copy.seekp(0).write(reinterpret_cast<const char*>(blob_header(family_id).data()),
+                      blob_header_bytes);
 }
 
 /// Opens a table file with the comparator that it was written with.
@@ -181,47 +200,58 @@ std::string manifest_problem(const std::filesystem::path& path) {
 }
 
 // All tables go to level 0, where iterators merge them by the sequence numbers in their keys, and
-// ignore the bounds and the order that the manifest claims.
+// ignore the bounds and the order that the manifest claims. The versions in `blobs` and `values`
+// never change, so with the widest bounds a point lookup finds them too.
 bool rebuild_manifest(const std::filesystem::path& from, const std::filesystem::path& to) {
   posix_file_system files;
   std::string manifest;
   std::map<std::string, std::uint64_t> ids;
-  for (std::size_t i = 0; i < family_count; ++i) {
-    const auto which = name(static_cast<family>(i));
-    ids.emplace(which, i + 1);
-    version_edit{column_family, i + 1, new_column_family, which}.append_to(manifest);
+  for (std::size_t i = 0; i < all_family_count; ++i) {
+    ids.emplace(family_name(i), i + 1);
+    version_edit{column_family, i + 1, new_column_family, family_name(i)}.append_to(manifest);
   }
-  const auto data_id = ids.at(std::string{name(family::data)});
-  const std::string bound(16, '\0');
-  std::uint64_t oldest_blob = 0;
+  std::map<std::uint64_t, std::string> blob_files;
+  // The family of each table file, by its number and name.
+  std::map<std::pair<std::uint64_t, std::string>, std::uint64_t> tables;
   bool has_all = true;
-  for (const auto* kind : {".blob", ".sst"})
-    for (const auto& file : files.list(from.string())) {
-      const auto number = std::strtoull(file.c_str(), nullptr, 10);
-      if (!is_store_file(file) || !file.ends_with(kind))
-        continue;
-      const auto path = std::filesystem::absolute(from / file);
-      const auto size = std::filesystem::file_size(path);
-      std::optional<rocksdb::SstFileReader> table;
-      if (file.ends_with(".blob")) {
-        link_blob_file(path, to / file);
-        oldest_blob = oldest_blob == 0 ? number : std::min<std::uint64_t>(oldest_blob, number);
-        const auto overhead = std::min<std::uint64_t>(size, blob_header_bytes + blob_footer_bytes);
-        version_edit{column_family, data_id, new_blob_file, number, 1U, size - overhead, "", "", 0U}
-          .append_to(manifest);
-      } else if (open_table(path.string(), table).ok() && table
-                 && ids.contains(table->GetTableProperties()->column_family_name)) {
-        std::filesystem::create_symlink(path, to / file);
-        const auto id = ids.at(table->GetTableProperties()->column_family_name);
-        const auto blobs = version_edit{id == data_id ? oldest_blob : 0}.bytes();
-        version_edit{column_family, id,    new_table_file, 0U,     number,           size,
-                     bound,         bound, number,         number, oldest_blob_file, blobs,
-                     end_of_fields}
-          .append_to(manifest);
-      } else {
-        has_all = false;
-      }
-    }
+  for (const auto& file : files.list(from.string())) {
+    const auto number = std::strtoull(file.c_str(), nullptr, 10);
+    if (is_store_file(file) && file.ends_with(".blob"))
+      blob_files.emplace(number, file);
+    if (!is_store_file(file) || !file.ends_with(".sst"))
+      continue;
+    if (std::optional<rocksdb::SstFileReader> table;
+        open_table((from / file).string(), table).ok() && table
+        && ids.contains(table->GetTableProperties()->column_family_name))
+      tables[{number, file}] = ids.at(table->GetTableProperties()->column_family_name);
+    else
+      has_all = false;
+  }
+  // A file with a damaged header most likely belongs to the family of the one before it.
+  auto family_id = std::ranges::contains(std::views::values(tables), blobs_id) ? blobs_id : data_id;
+  std::map<std::uint64_t, std::uint64_t> oldest_blobs;
+  for (const auto& [number, file] : blob_files) {
+    link_blob_file(std::filesystem::absolute(from / file), to / file, family_id);
+    oldest_blobs.emplace(family_id, number);
+    const auto size = std::filesystem::file_size(from / file);
+    const auto overhead = std::min<std::uint64_t>(size, blob_header_bytes + blob_footer_bytes);
+    version_edit{column_family, family_id, new_blob_file, number, 1U, size - overhead, "", "", 0U}
+      .append_to(manifest);
+  }
+  const std::string lowest(16, '\0');
+  const auto highest = std::string(256, '\xff') + lowest;
+  for (const auto& [table, id] : tables) {
+    const auto& [number, file] = table;
+    std::filesystem::create_symlink(std::filesystem::absolute(from / file), to / file);
+    version_edit{column_family,    id,
+                 new_table_file,   0U,
+                 number,           std::filesystem::file_size(from / file),
+                 lowest,           id >= blobs_id ? highest : lowest,
+                 number,           number,
+                 oldest_blob_file, version_edit{oldest_blobs[id]}.bytes(),
+                 end_of_fields}
+      .append_to(manifest);
+  }
   constexpr auto beyond_all = rocksdb_database::rebuilt_sequence;
   version_edit{log_number, 0U, next_file_number, beyond_all, last_sequence, beyond_all}.append_to(
     manifest);

@@ -21,6 +21,7 @@
 #include "storage/mvcc/store_summary.hpp"
 
 #include <algorithm>
+#include <ranges>
 #include <set>
 #include <string_view>
 #include <utility>
@@ -80,9 +81,25 @@ private:
            });
   }
 
+  /// If only a value is unreadable, returns the position after its key.
+  std::optional<std::string> after_next_key() const {
+    std::optional<std::string> after;
+    for (auto copy : copies_ | std::views::transform([](const auto* each) { return *each; })) {
+      copy.view = &copy.view->heads();
+      if (rest_.where == family::data && !after)
+        read(copy, rest_.begin, [&](std::string_view key, std::string_view) {
+          after = std::string{key} + '\0';
+          return false;
+        });
+    }
+    return after;
+  }
+
   /// Finds the lowest position from which a copy reads on: first the longest prefix of the failed
   /// position below which the damage ends, and then each further byte.
   std::optional<std::string> next_readable() const {
+    if (auto after = after_next_key())
+      return after;
     const std::string highest(16, '\xff');
     auto prefix = rest_.begin;
     while (!can_read_from(prefix + highest)) {
@@ -113,7 +130,7 @@ public:
 
   std::vector<merge_gap> run(merge_scope scope) try {
     const auto level = copies_.front().feature_level;
-    // First, because the level decides whether large values go to blob files.
+    // First, because the level decides where large values go.
     backup::finish_restore(to_, {}, level);
     const bool has_history = scope == merge_scope::with_history;
     stops_at_gap_ = has_history;
@@ -149,7 +166,10 @@ private:
   struct stopped : std::exception {};
 
   void add_gap(const merge_gap& gap) {
-    gaps_.push_back(gap);
+    if (!gaps_.empty() && gaps_.back().where == gap.where && gaps_.back().end == gap.begin)
+      gaps_.back().end = gap.end;
+    else
+      gaps_.push_back(gap);
     if (stops_at_gap_)
       throw stopped{};
   }

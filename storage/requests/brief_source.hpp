@@ -15,6 +15,8 @@ struct brevity {
   std::size_t keys = std::numeric_limits<std::size_t>::max();
   /// Of keys and values.
   std::size_t bytes = std::numeric_limits<std::size_t>::max();
+  /// Whether `bytes` includes the values that `visit_heads` passes without reading them.
+  bool counts_omitted_values = false;
 };
 
 /// Another source for a read that has to be short: it shows so much and then says that there is no
@@ -54,6 +56,16 @@ public:
       return errc::none;
     return of_.visit(range, at, [&](const mvcc::key_value_view& kv) {
       return charge(kv.key.size() + kv.value.size()) && show(kv);
+    });
+  }
+
+  errc visit_heads(const mvcc::key_range& range, std::int64_t at,
+                   const mvcc::key_visitor& show) const override {
+    if (cut_)
+      return errc::none;
+    return of_.visit_heads(range, at, [&](const mvcc::key_value_view& kv) {
+      return charge(kv.key.size() + (left_.counts_omitted_values ? kv.value_bytes() : 0))
+             && show(kv);
     });
   }
 

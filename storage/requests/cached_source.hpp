@@ -40,6 +40,15 @@ public:
     return miss();
   }
 
+  errc visit_heads(const mvcc::key_range& range, std::int64_t at,
+                   const mvcc::key_visitor& show) const override {
+    std::optional<mvcc::key_value> found;
+    const auto error = range.single() ? get(range.begin, at, found) : miss();
+    if (found)
+      show(found->view());
+    return error;
+  }
+
   errc count(const mvcc::key_range&, std::int64_t, std::int64_t&) const override {
     return miss();
   }

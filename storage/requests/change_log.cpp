@@ -159,7 +159,8 @@ troupepb::AuthorsResponse read_authors(const mvcc::pinned& state, bool shows_aut
   std::string kept;
   mvcc::key_head head;
   if (floor > 0
-      && state.view().get_version(request.key(), floor, kept) == storage::read_view::found::yes)
+      && state.view().heads().get_version(request.key(), floor, kept)
+           == storage::read_view::found::yes)
     mvcc::decode_head(kept, head);
   for (const auto at : request.revisions() | std::views::take(max_authors)) {
     set_author(at == head.mod_revision ? std::string{mvcc::stamp_of_version(kept)}

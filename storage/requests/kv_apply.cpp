@@ -36,16 +36,18 @@ errc put(mvcc::write_txn& txn, PutRequest& request, PutResponse& response,
          read::answer_room& room) {
   auto value = std::exchange(*request.mutable_value(), {});
   lease_id lease{request.lease()};
-  std::optional<mvcc::key_value> kept;
   if (keeps_a_part(request)) {
-    if (auto error = txn.get(request.key(), txn.revision(), kept); error != errc::none)
-      return error;
+    const auto kept = txn.summarize(request.key());
     if (!kept)
       return errc::key_not_found;
-    if (request.ignore_value())
-      value = std::move(kept->value);
     if (request.ignore_lease())
       lease = kept->lease;
+  }
+  if (request.ignore_value()) {
+    std::optional<mvcc::key_value> kept;
+    ensure(txn.get(request.key(), txn.revision(), kept) == errc::none,
+           "the newest revision is readable");
+    value = std::move(kept.value().value);
   }
   const bool shows_previous = request.prev_kv() && !room.empty();
   // Budgets count an event by its size. A request that repeats the field leaves a larger buffer.
@@ -82,10 +84,11 @@ std::optional<std::size_t> take_deletions(const mvcc::source& source,
   if (range.single()) {
     --left;
   } else {
-    const auto error = source.visit(range, source.revision(), [&](const mvcc::key_value_view& kv) {
-      bytes += kv.key.size() + kv.value.size();
-      return --left >= 0;
-    });
+    const auto error =
+      source.visit_heads(range, source.revision(), [&](const mvcc::key_value_view& kv) {
+        bytes += kv.key.size() + kv.value_bytes();
+        return --left >= 0;
+      });
     ensure(error == errc::none, "the newest revision is readable");
   }
   return left >= 0 ? std::optional{bytes} : std::nullopt;
@@ -157,8 +160,9 @@ private:
 
   errc run(const PutRequest& request) const {
     if (keeps_a_part(request)) {
-      std::optional<mvcc::key_value> found;
-      if (auto error = before_.get(request.key(), before_.revision(), found); error != errc::none)
+      std::optional<mvcc::key_value_view> found;
+      if (auto error = before_.get_head(request.key(), before_.revision(), found);
+          error != errc::none)
         return error;
       // The check for duplicate keys lets a delete from a key on stand before a put behind that
       // key. etcd would stop here in the middle of the transaction.

@@ -71,7 +71,7 @@ private:
       return more;
     };
     for (const auto& granted : readable_.overlapping(range))
-      if (const auto error = source_.visit(intersection_of(granted, range), at_, show);
+      if (const auto error = source_.visit_heads(intersection_of(granted, range), at_, show);
           error != errc::none || !more)
         return error;
     return errc::none;
@@ -91,7 +91,7 @@ private:
 
   /// Returns false, without adding the key, if the page ends or a folder is to be skipped.
   bool add(const mvcc::key_value_view& kv) {
-    const auto bytes = kv.key.size() + kv.value.size();
+    const auto bytes = kv.key.size() + kv.value_bytes();
     const bool has_read_enough =
       read_keys_ >= limits_.read_keys || read_bytes_ >= limits_.read_bytes;
     auto* entry = folder_;
@@ -131,7 +131,7 @@ private:
       entry->set_mod_revision(kv.mod_revision);
       entry->set_version(kv.version);
       entry->set_lease(kv.lease.value);
-      entry->set_value_size(static_cast<std::int64_t>(kv.value.size()));
+      entry->set_value_size(static_cast<std::int64_t>(kv.value_bytes()));
     }
     return entry;
   }

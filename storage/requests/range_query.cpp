@@ -124,7 +124,8 @@ public:
         response_(response), room_(room), encoder_(encoder) {}
 
   errc run(const mvcc::source& source, const key_range& range, std::int64_t at) {
-    auto error = source.visit(range, at, [this](const key_value_view& kv) { return take(kv); });
+    auto error = source.scan(range, at, !keys_only_ || order_.by_value(),
+                             [this](const key_value_view& kv) { return take(kv); });
     if (error == errc::none && room_.empty())
       error = errc::message_too_large;
     if (error != errc::none)
@@ -227,15 +228,19 @@ errc evaluate_list(const mvcc::source& source, const RangeRequest& request, cons
 errc evaluate_one(const mvcc::source& source, const RangeRequest& request, std::int64_t at,
                   RangeResponse& response, answer_room& room) {
   std::optional<mvcc::key_value> found;
-  if (auto error = source.get(request.key(), at, found); error != errc::none)
+  std::optional<key_value_view> head;
+  if (auto error = request.keys_only() ? source.get_head(request.key(), at, head)
+                                       : source.get(request.key(), at, found);
+      error != errc::none)
     return error;
+  if (head)
+    found = {request.key(), {},         head->create_revision, head->mod_revision,
+             head->version, head->lease};
   if (!found)
     return errc::none;
   response.set_count(1);
   if (!revision_filter{request}.passes(found->mod_revision, found->create_revision))
     return errc::none;
-  if (request.keys_only())
-    found->value.clear();
   if (!room.take(found->key.size() + found->value.size()))
     return errc::message_too_large;
   assign(*response.add_kvs(), std::move(*found));
@@ -282,7 +287,7 @@ std::size_t measure(const mvcc::source& source, const RangeRequest& request, std
   const auto take = [&](const key_value_view& kv) {
     if (counts
         || (filter.passes(kv.mod_revision, kv.create_revision) && !(hidden && hidden(kv.key)))) {
-      const auto size = kv.key.size() + (request.keys_only() ? 0 : kv.value.size());
+      const auto size = kv.key.size() + (request.keys_only() ? 0 : kv.value_bytes());
       smallest = std::min(smallest, size);
       bytes += ++passed <= wanted ? size : 0;
     }
@@ -290,11 +295,7 @@ std::size_t measure(const mvcc::source& source, const RangeRequest& request, std
   };
   const auto at = request.revision() > 0 ? request.revision() : source.revision();
   // A revision that cannot be read shows no keys here; `evaluate` reports it.
-  if (!request.range_end().empty())
-    source.visit(key_range::of(request.key(), request.range_end()), at, take);
-  else if (std::optional<mvcc::key_value> found;
-           source.get(request.key(), at, found) == errc::none && found)
-    take(found->view());
+  source.visit_heads(key_range::of(request.key(), request.range_end()), at, take);
   return picks ? smallest * static_cast<std::size_t>(std::min(passed, wanted)) : bytes;
 }
 

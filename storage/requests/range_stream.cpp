@@ -40,16 +40,17 @@ errc range_stream::count_only(RangeResponse& response) {
 errc range_stream::next_page(range_encoder& keys, RangeResponse& response) {
   bool more = false;
   std::size_t bytes = 0;
-  auto error = source_->visit(mvcc::key_range{rest_}, at_, [&](const mvcc::key_value_view& kv) {
-    more = sent_ == limit_ || bytes >= target_bytes_;
-    if (more) {
-      rest_.begin = kv.key;
-      return false;
-    }
-    bytes += keys.add(kv, !keys_only_);
-    ++sent_;
-    return true;
-  });
+  auto error =
+    source_->scan(mvcc::key_range{rest_}, at_, !keys_only_, [&](const mvcc::key_value_view& kv) {
+      more = sent_ == limit_ || bytes >= target_bytes_;
+      if (more) {
+        rest_.begin = kv.key;
+        return false;
+      }
+      bytes += keys.add(kv, !keys_only_);
+      ++sent_;
+      return true;
+    });
   if (error != errc::none)
     return error;
   if (more && sent_ < limit_)

@@ -19,7 +19,9 @@ struct request_limits {
 inline brevity brevity_of(const txn_read_limit& limit) {
   const brevity none;
   return {.keys = limit.keys == 0 ? none.keys : limit.keys,
-          .bytes = limit.bytes == 0 ? none.bytes : limit.bytes};
+          .bytes = limit.bytes == 0 ? none.bytes : limit.bytes,
+          // The limit decides what a log entry does, whatever the format of a member's store.
+          .counts_omitted_values = true};
 }
 
 /// The error text for a transaction that has exceeded `limit` on `reads`.

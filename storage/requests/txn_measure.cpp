@@ -81,11 +81,11 @@ private:
 
   void add(const etcdserverpb::DeleteRangeRequest& request) {
     if (request.prev_kv() && bytes_ < enough_)
-      before_.visit(mvcc::key_range::of(request.key(), request.range_end()), before_.revision(),
-                    [this](const mvcc::key_value_view& kv) {
-                      bytes_ += is_written(kv.key) ? 0 : kv.key.size() + kv.value.size();
-                      return bytes_ < enough_;
-                    });
+      before_.visit_heads(mvcc::key_range::of(request.key(), request.range_end()),
+                          before_.revision(), [this](const mvcc::key_value_view& kv) {
+                            bytes_ += is_written(kv.key) ? 0 : kv.key.size() + kv.value_bytes();
+                            return bytes_ < enough_;
+                          });
     deleted_.add_deletion(request.key(), request.range_end());
   }
 

@@ -55,13 +55,14 @@ bool txn_plan::holds(const mvcc::source& before, const Compare& compare) {
       && (reads_ == nullptr || !reads_->cut())) {
     const auto found = writer_->summarize(compare.key());
     if (found && reads_ != nullptr)
-      reads_->charge(compare.key().size() + found->value_bytes);
-    return holds_for(compare, found ? found->kv : key_value_view{});
+      reads_->charge(compare.key().size() + found->value_bytes());
+    return holds_for(compare, found.value_or(key_value_view{}));
   }
   auto range = mvcc::key_range::of(compare.key(), compare.range_end());
   bool any = false;
   bool all = true;
-  auto error = before.visit(range, before.revision(), [&](const key_value_view& kv) {
+  const bool needs_values = compare.target() == Compare::VALUE;
+  auto error = before.scan(range, before.revision(), needs_values, [&](const key_value_view& kv) {
     any = true;
     all = holds_for(compare, kv);
     return all;

@@ -31,8 +31,7 @@ void set_usage(troupepb::UsageEntry& entry, const key_usage& usage) {
 
 key_usage version_classifier::add(std::string_view key, std::int64_t at,
                                   std::optional<std::string_view> record) {
-  mvcc::key_head head;
-  const auto bytes = key.size() + (record ? record->size() - mvcc::decode_head(*record, head) : 0);
+  const auto bytes = key.size() + (record ? mvcc::decode_version(key, *record).value_bytes() : 0);
   // The newest version comes first, so the previous one replaced this one.
   const auto obsolete_at = record ? previous_at_ : at;
   const bool is_live = record && is_new_key(key);
@@ -129,7 +128,7 @@ troupepb::UsageResponse measure_usage(const storage::read_view& view, std::int64
       ranking.add(key, usage);
     else
       response.set_compacted_bytes(response.compacted_bytes() + static_cast<std::int64_t>(bytes));
-    meter.count(bytes);
+    meter.count(key.size() + record.value_or("").size());
     if (++versions_of_key % versions_per_pause == 0)
       meter.pause_if_due();
     return true;
@@ -138,8 +137,8 @@ troupepb::UsageResponse measure_usage(const storage::read_view& view, std::int64
   for (const auto& granted : readable.overlapping(wanted)) {
     const auto range = intersection_of(granted, wanted);
     for (rest = range.begin; rest; meter.pause_if_due())
-      view.visit_all_versions(*std::exchange(rest, std::nullopt), range.end, /*fill_cache=*/false,
-                              add);
+      view.heads().visit_all_versions(*std::exchange(rest, std::nullopt), range.end,
+                                      /*fill_cache=*/false, add);
   }
   ranking.finish(response);
   return response;

@@ -27,6 +27,7 @@ troupe_python_test(corrupt_table SCRIPT corrupt_table_test.py ARGUMENTS ${progra
 troupe_python_test(corrupt_table_full_size SCRIPT corrupt_table_test.py ARGUMENTS ${programs} LABELS long TIMEOUT 900)
 troupe_python_test(maintenance_log SCRIPT maintenance_log_test.py ARGUMENTS ${programs} WAITS)
 troupe_python_test(memtable_switch SCRIPT memtable_switch_test.py ARGUMENTS ${programs})
+troupe_python_test(value_reads SCRIPT value_reads_test.py ARGUMENTS ${programs})
 troupe_python_test(full_disk SCRIPT full_disk_test.py ARGUMENTS ${programs} COST 15)
 if(NOT TROUPE_SANITIZE)
   troupe_python_test(slow_compactions SCRIPT slow_compactions_test.py

@@ -2,7 +2,7 @@
 // from, at every revision that it could read. A failure names its seed.
 #include "messages/proto/record.pb.h"
 #include "storage/checkpoint/state_files.hpp"
-#include "storage/engine/rocksdb_blobs.hpp"
+#include "storage/engine/value_reference.hpp"
 #include "storage/mvcc/lease_key.hpp"
 #include "test/storage/backup_file.hpp"
 #include "test/storage/engine_machine.hpp"

@@ -1,4 +1,5 @@
 #include "storage/engine/rocksdb_blobs.hpp"
+#include "storage/engine/value_reference.hpp"
 #include "test/storage/engine_machine.hpp"
 #include "test/support/sweep.hpp"
 
@@ -15,7 +16,14 @@
 namespace troupe::storage {
 namespace {
 
-struct blob_files : testing::Test {
+/// The parameter is a feature level. Up to 9 the blob files belong to `data`, and then to `blobs`.
+struct blob_files : testing::TestWithParam<std::uint32_t> {
+  blob_files() {
+    const auto batch = store->make_batch();
+    batch->put(family::meta, format_key, format_at(GetParam()));
+    store->write(*batch);
+  }
+
   static constexpr std::size_t value_bytes = std::size_t{64} << 10;
 
   static std::string value_of(std::int64_t revision) {
@@ -59,7 +67,7 @@ struct blob_files : testing::Test {
   std::int64_t revision = 0;
 };
 
-TEST_F(blob_files, leave_the_cache_when_they_are_deleted) {
+TEST_P(blob_files, leave_the_cache_when_they_are_deleted) {
   const auto cached_bytes = [&] {
     return dynamic_cast<rocksdb_engine&>(*store).statistics().memory_bytes;
   };
@@ -77,7 +85,7 @@ TEST_F(blob_files, leave_the_cache_when_they_are_deleted) {
   EXPECT_TRUE(has("a", versions));
 }
 
-TEST_F(blob_files, are_not_rewritten_and_stay_readable_below_the_floor_and_in_a_checkpoint) {
+TEST_P(blob_files, are_not_rewritten_and_stay_readable_below_the_floor_and_in_a_checkpoint) {
   put("ac");
   put("bd");
   const auto flushed = files();
@@ -92,7 +100,7 @@ TEST_F(blob_files, are_not_rewritten_and_stay_readable_below_the_floor_and_in_a_
   EXPECT_TRUE(store->latest().get_cached_version("a", 5, SIZE_MAX, value) && value == value_of(5));
 }
 
-TEST_F(blob_files, are_read_once_at_the_revision_of_their_write) {
+TEST_P(blob_files, are_read_once_at_the_revision_of_their_write) {
   put("ab");
   store->raise_floor(1);
   rocksdb::SetPerfLevel(rocksdb::PerfLevel::kEnableTimeExceptForMutex);
@@ -103,7 +111,7 @@ TEST_F(blob_files, are_read_once_at_the_revision_of_their_write) {
   EXPECT_TRUE(has("a", 1, 1)) << "at the floor";
 }
 
-TEST_F(blob_files, count_towards_the_size_until_their_garbage_is_collected) {
+TEST_P(blob_files, count_towards_the_size_until_their_garbage_is_collected) {
   put("abcd");
   put("ab");
   const auto without_garbage = *files().rbegin();
@@ -120,7 +128,7 @@ TEST_F(blob_files, count_towards_the_size_until_their_garbage_is_collected) {
   EXPECT_LT(store->sizes().on_disk, value_bytes);
 }
 
-TEST_F(blob_files, are_not_rewritten_once_a_collection_has_ended) {
+TEST_P(blob_files, are_not_rewritten_once_a_collection_has_ended) {
   put("ab");
   put("a");
   compact();
@@ -129,7 +137,7 @@ TEST_F(blob_files, are_not_rewritten_once_a_collection_has_ended) {
   EXPECT_EQ(files(), collected);
 }
 
-TEST_F(blob_files, are_collected_beside_writes_and_automatic_compactions) {
+TEST_P(blob_files, are_collected_beside_writes_and_automatic_compactions) {
   store.reset();
   store = std::make_unique<rocksdb_engine>(machine.path("store"),
                                            rocksdb_options{.write_buffer_bytes = 16 * value_bytes});
@@ -157,16 +165,16 @@ TEST_F(blob_files, are_collected_beside_writes_and_automatic_compactions) {
     EXPECT_TRUE(has(key, at)) << key;
 }
 
-TEST_F(blob_files, compression_does_not_make_the_stored_versions_look_small) {
+TEST_P(blob_files, compression_does_not_make_the_stored_versions_look_small) {
   const auto batch = store->make_batch();
-  batch->put_version("a", 1, std::string(min_blob_bytes, 'x'));
+  batch->put_version("a", 1, std::string(2 * value_bytes, 'x'));
   store->write(*batch);
   store->flush();
   ASSERT_EQ(files().size(), 1U);
   EXPECT_GE(store->stored_versions().bytes, min_blob_bytes);
 }
 
-TEST_F(blob_files, a_flipped_bit_in_a_header_key_or_value_is_corruption) {
+TEST_P(blob_files, a_flipped_bit_in_a_header_key_or_value_is_corruption) {
   put("a");
   const auto flip = [&](int offset) {
     std::fstream file{*files().begin(), std::ios::in | std::ios::out | std::ios::binary};
@@ -196,13 +204,15 @@ TEST_F(blob_files, a_flipped_bit_in_a_header_key_or_value_is_corruption) {
   EXPECT_EQ(error_of([&] { machine.open("store"); }), errc::data_damaged);
 }
 
-TEST_F(blob_files, of_many_small_flushes_are_merged) {
+TEST_P(blob_files, of_many_small_flushes_are_merged) {
   for (auto flushes = test::sweep(5) * test::sweep(60); flushes > 0; --flushes)
     put("a");
   EXPECT_LT(files().size(), 270U);
   for (std::int64_t at = 1; at <= revision; ++at)
     EXPECT_TRUE(has("a", at, at));
 }
+
+INSTANTIATE_TEST_SUITE_P(level, blob_files, testing::Values(9, 10));
 
 TEST(blob_listing, collects_in_steps_and_notices_many_small_files) {
   blob_listing blobs;

@@ -25,7 +25,7 @@ struct range_cache_pages : testing::Test {
   }
 
   void scan(const key_range& range, int limit = 1000, std::int64_t age = 0) {
-    const range_scan::visitor show = [&](const key_value_view&) { return --limit > 0; };
+    const key_visitor show = [&](const key_value_view&) { return --limit > 0; };
     range_scan{engine.latest(), cache, kv.revision() - age, scan_fields::all, show, nullptr}.run(
       range);
   }
@@ -159,7 +159,7 @@ TEST_F(range_cache_pages, a_scan_of_an_old_revision_keeps_its_start_if_it_does_n
   kv.commit({{1}, {1}});
   const auto now = kv.revision();
   range_cache larger{256 << 10, 64, now};
-  const range_scan::visitor show = [](const key_value_view&) { return true; };
+  const key_visitor show = [](const key_value_view&) { return true; };
   for (const auto at : {now, now - 1})
     range_scan{engine.latest(), larger, at, scan_fields::key, show, nullptr}.run(all);
   range_cache::part part;

@@ -55,11 +55,9 @@ public:
     const key_range range{key(random),
                           random() % 3 == 0 ? std::nullopt : std::optional{key(random)}};
     const auto limit = 1 + (random() % 30);
-    const auto mode = random() % 4 == 0 ? scan_mode::keys_only : scan_mode::cached;
-    const auto hash = [mode](key_value_view kv) {
-      if (mode == scan_mode::keys_only)
-        kv.value = {};
-      return hash_of(kv);
+    const bool needs_values = random() % 4 != 0;
+    const auto hash = [needs_values](const key_value_view& kv) {
+      return hash_of(needs_values ? kv : kv.without_value()) + kv.value_bytes();
     };
     std::vector<std::uint64_t> expected;
     std::vector<std::uint64_t> shown;
@@ -81,7 +79,7 @@ public:
       && engine_->latest().visit_versions(range.begin, range.end, at, expect)
            == storage::read_view::found::below_floor;
     for (const auto error :
-         {is_compacted ? errc::compacted : errc::none, view->with(mode)->visit(range, at, show),
+         {is_compacted ? errc::compacted : errc::none, view->scan(range, at, needs_values, show),
           view->count(range, at, count)})
       if (error != errc::none) {
         EXPECT_TRUE(error == errc::compacted && at < engine_->floor() && at < view->revision())
@@ -197,7 +195,7 @@ protected:
   }
 
   const key_range all{"a", "z"};
-  const range_scan::visitor ignore = [](const key_value_view&) { return true; };
+  const key_visitor ignore = [](const key_value_view&) { return true; };
   storage::memory_engine engine;
   store kv{engine, {.range_page_keys = 1}};
 };

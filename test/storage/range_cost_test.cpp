@@ -84,17 +84,17 @@ protected:
 
   /// Returns the steps of one Range request, and sets `response`.
   std::uint64_t list(const key_range& range, int limit = 0, std::int64_t at = 0,
-                     scan_mode mode = scan_mode::cached) {
+                     bool keys_only = false) {
     etcdserverpb::RangeRequest request;
     request.set_key(range.begin);
     request.set_range_end(*range.end);
     request.set_limit(limit);
     request.set_revision(at);
+    request.set_keys_only(keys_only);
     response.Clear();
     read::answer_room room;
-    return engine_steps([&] {
-      EXPECT_EQ(read::evaluate(*kv->snapshot()->with(mode), request, response, room), errc::none);
-    });
+    return engine_steps(
+      [&] { EXPECT_EQ(read::evaluate(*kv->snapshot(), request, response, room), errc::none); });
   }
 
   std::uint64_t warm_list(const key_range& range, int limit = 0) {
@@ -292,7 +292,7 @@ TEST_P(range_cost, counts_and_key_lists_read_no_values) {
   run_background_work();
   list(under('a'));
   put('a', 100, 700, uncached_bytes);
-  EXPECT_EQ(list(under('a'), 0, 0, scan_mode::keys_only), 0U);
+  EXPECT_EQ(list(under('a'), 0, 0, /*keys_only=*/true), 0U);
   std::int64_t keys = 0;
   EXPECT_EQ(engine_steps([&] { kv->snapshot()->count(under('a'), kv->revision() - 10, keys); }),
             0U);
@@ -312,8 +312,8 @@ TEST_P(range_cost, list_of_more_keys_than_fit_keeps_its_start_cached) {
   put('a', 0, 6000);
   run_background_work();
   for (int i = 0; i < 2; ++i)
-    EXPECT_GT(list(under('a'), 0, 0, scan_mode::keys_only), 0U);
-  EXPECT_EQ(list({"a", key('a', 2000)}, 0, 0, scan_mode::keys_only), 0U);
+    EXPECT_GT(list(under('a'), 0, 0, /*keys_only=*/true), 0U);
+  EXPECT_EQ(list({"a", key('a', 2000)}, 0, 0, /*keys_only=*/true), 0U);
 }
 
 TEST_P(range_cost, transaction_steps_over_a_deleted_key_once) {

@@ -4,7 +4,7 @@
 #include "storage/checkpoint/incoming_state.hpp"
 #include "storage/checkpoint/state_listing.hpp"
 #include "storage/engine/read_error.hpp"
-#include "storage/engine/rocksdb_blobs.hpp"
+#include "storage/engine/value_reference.hpp"
 #include "storage/fs/posix_file_system.hpp"
 #include "storage/mvcc/lease_key.hpp"
 #include "storage/mvcc/store.hpp"
@@ -86,10 +86,11 @@ public:
     if (is_rocksdb()) {
       actions_.insert(actions_.end(), 2 * usual, &walk::read_with_fault);
       actions_.insert(actions_.end(), 2, &walk::checkpoint);
+      actions_.insert(actions_.end(), 4, &walk::migrate);
       actions_.push_back(&walk::write_with_fault);
     }
     open();
-    if (pick(4) > 0) {
+    if (pick(2) > 0) {
       store_->raise_feature_level(working_.feature_level = supported_feature_level);
       commit();
     }
@@ -133,9 +134,10 @@ private:
   }
 
   std::string value() {
-    const auto large = storage::min_blob_bytes - 40 + pick(pick(8) ? 80 : 20'000);
+    const auto limit = pick(3) ? storage::min_blob_bytes : storage::min_block_value_bytes;
+    const auto large = limit - 40 + pick(pick(8) ? 80 : 20'000);
     std::string bytes(pick(100) < large_percent_ ? large : pick(pick(2) ? 20 : 600), 'v');
-    for (std::size_t i = 0, stride = 1 + pick(30); i < bytes.size(); i += stride)
+    for (std::size_t i = 0, stride = pick(2) ? 1 : 1 + pick(30); i < bytes.size(); i += stride)
       bytes[i] = static_cast<char>(random_());
     return bytes;
   }
@@ -183,8 +185,8 @@ private:
       const auto summary = txn.summarize(name);
       require(summary.has_value() == !old.empty());
       require(!summary
-              || (summary->value_bytes == old[0]->value.size()
-                  && summary->kv.mod_revision == old[0]->mod_revision));
+              || (summary->value_bytes() == old[0]->value.size()
+                  && summary->mod_revision == old[0]->mod_revision));
     }
     const bool wants_previous = pick(2) == 0;
     const auto previous = txn.put(name, bytes, lease, wants_previous);
@@ -231,7 +233,8 @@ private:
   }
 
   void raise_feature_level() {
-    const auto level = static_cast<std::uint32_t>(pick(supported_feature_level + 1));
+    const auto level =
+      pick(3) ? static_cast<std::uint32_t>(pick(supported_feature_level)) : supported_feature_level;
     store_->raise_feature_level(level);
     working_.feature_level = std::max(working_.feature_level, level);
   }
@@ -251,8 +254,8 @@ private:
     const bool is_fresh = !kept_ || pick(4) > 0;
     const auto& state = is_fresh ? states_.back() : kept_state_;
     const bool keys_only = pick(4) == 0;
-    const auto view = (is_fresh ? *store_->snapshot() : *kept_)
-                        .with(keys_only ? scan_mode::keys_only : scan_mode::cached);
+    const auto fresh = store_->snapshot();
+    const auto& view = is_fresh ? fresh : kept_;
     require(view->revision() == state.revision && view->compacted() == state.compacted);
     if (keys_only || pick(3) > 0)
       return check_reads(*view, state, is_fresh, keys_only);
@@ -313,8 +316,9 @@ private:
                    const expected_state& state, bool is_fresh, bool keys_only) {
     const auto expected = model_.find(keys, at);
     std::size_t shown = 0;
-    const auto visited = view.visit(keys, at, [&](key_value_view kv) {
+    const auto visited = view.scan(keys, at, !keys_only, [&](key_value_view kv) {
       require(shown < std::min(limit, expected.size()), "extra key " + std::string{kv.key});
+      require(kv.value_bytes() == expected[shown]->value.size());
       if (keys_only && kv.value.empty())
         kv.value = expected[shown]->value;
       require_equal(kv, expected[shown]->view());
@@ -379,6 +383,10 @@ private:
     for (const auto* kv : model_.find({}, working_.revision))
       hash += hash_of(kv->view());
     require(store_->digest().keys == hash);
+    digest_walk stored_hashes{engine_->latest().heads(), working_.revision,
+                              digest_walk::scope::keys};
+    stored_hashes.step(SIZE_MAX);
+    require(stored_hashes.result() == hash);
   }
 
   // Maintenance.
@@ -406,6 +414,12 @@ private:
       });
     if (!is_rocksdb() || pick(2))
       await_removal();
+  }
+
+  /// Runs beside the next steps, as a removal does.
+  void migrate() {
+    await_removal();
+    removal_ = std::async(std::launch::async, [this] { engine_->migrate(); });
   }
 
   void await_removal() {

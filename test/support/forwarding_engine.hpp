@@ -45,6 +45,10 @@ public:
     real_.compact(data_too);
   }
 
+  std::optional<double> migrate() override {
+    return real_.migrate();
+  }
+
   void cancel_compactions() override {
     real_.cancel_compactions();
   }

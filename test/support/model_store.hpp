@@ -133,12 +133,12 @@ public:
     return revision() == main_;
   }
 
-  std::optional<summary> summarize(std::string_view key) override {
+  std::optional<mvcc::key_value_view> summarize(std::string_view key) override {
     std::optional<mvcc::key_value> kv;
     if (get(key, revision(), kv) != errc::none || !kv)
       return std::nullopt;
-    return summary{{{}, {}, kv->create_revision, kv->mod_revision, kv->version, kv->lease},
-                   kv->value.size()};
+    return mvcc::key_value_view{{},          {},        kv->create_revision, kv->mod_revision,
+                                kv->version, kv->lease, kv->value.size()};
   }
 
 private:
