@@ -38,7 +38,7 @@ void event_source::request(std::uint64_t call, std::string& to) {
   }
   std::vector<std::pair<std::string, std::string>> events;
   for (; events.size() < (preloads ? events_per_batch : 1); ++next_number_)
-    events.emplace_back(space_.key(next_number_), text_.value(next_number_, 1));
+    events.emplace_back(space_.key(next_number_), text_.value(space_.position(next_number_), 1));
   if (preloads)
     encode_puts(events, to, lease_);
   else

@@ -34,8 +34,8 @@ void object_source::request(std::uint64_t call, std::string& to) {
   else if (kind == verb::remove)
     encode_compare_and_put(key, target.mod_revision, std::nullopt, to);
   else
-    encode_compare_and_put(key, target.mod_revision, text_.value(target.number, target.version + 1),
-                           to);
+    encode_compare_and_put(key, target.mod_revision,
+                           text_.value(space_.position(target.number), target.version + 1), to);
 }
 
 std::string object_source::judge(std::uint64_t call, std::string_view answer, instant, instant) {
@@ -62,7 +62,7 @@ bool object_source::has_expected_value(const key_value& kv) const {
   // Generating whole values would take CPU from the servers.
   const auto number = space_.number_of(kv.key);
   return number && kv.value.size() == text_.size()
-         && kv.value.starts_with(text_.id(*number, kv.version));
+         && kv.value.starts_with(text_.id(space_.position(*number), kv.version));
 }
 
 key_digest object_source::digest_at(std::int64_t revision) const {

@@ -19,7 +19,7 @@ constexpr std::array all_flags{
   bench_flag{"keys", &settings::keys, 0, "N", "Number of distinct keys to watch. 1 puts all watchers on one key; 0 gives each watcher its own key."},
   bench_flag{"first", &settings::first, 0, "N", "Number of the key that the first call uses."},
   bench_flag{"key-size", &settings::key_size, 1, "BYTES", "Key length in bytes, not counting --prefix."},
-  bench_flag{"value-size", &settings::value_size, 0, "BYTES", "Value length in bytes. Values are incompressible, except in kubernetes-scale."},
+  bench_flag{"value-size", &settings::value_size, 0, "BYTES", "Value length in bytes. Values are incompressible, except in kubernetes-nodes and kubernetes-scale."},
   bench_flag{"prefix", &settings::prefix, 0, "TEXT", "Prefix of every key."},
   bench_flag{"seed", &settings::seed, 0, "N", "Seed from which keys and values are generated."},
   bench_flag{"serializable", &settings::serializable, 0, "", "Use serializable reads, which a member serves locally, instead of linearizable reads."},

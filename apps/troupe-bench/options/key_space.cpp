@@ -37,13 +37,17 @@ std::string key_space::key(std::uint64_t number) const {
     append_hex(number, bytes_, result);
     return result;
   }
-  append_hex(mixed(number + 1 + mixed(seed_)), word_digits, result);
+  append_hex(position(number), word_digits, result);
   for (auto left = bytes_ - word_digits; left > 0;) {
     const auto digits = std::min(left, word_digits);
     append_hex(number, digits, result);
     left -= digits;
   }
   return result;
+}
+
+std::uint64_t key_space::position(std::uint64_t number) const {
+  return mixed(number + 1 + mixed(seed_));
 }
 
 std::optional<std::uint64_t> key_space::number_of(std::string_view key) const {
@@ -57,7 +61,7 @@ std::optional<std::uint64_t> key_space::number_of(std::string_view key) const {
 
 std::string key_space::value(std::uint64_t number, std::uint64_t size) const {
   std::string result(size, '\0');
-  auto word = mixed(number + 1 + mixed(seed_));
+  auto word = position(number);
   for (std::uint64_t at = 0; at < size; at += sizeof word) {
     word = mixed(word + 0x9e3779b97f4a7c15);
     std::memcpy(result.data() + at, &word, std::min<std::uint64_t>(sizeof word, size - at));

@@ -24,6 +24,9 @@ public:
 
   std::string key(std::uint64_t number) const;
 
+  /// Returns a hash of `number` that sorts as its key does, if `bytes` is at least 16.
+  std::uint64_t position(std::uint64_t number) const;
+
   /// The reverse of `key`; none for a key that is not of this space. @pre `bytes` is at least 32.
   std::optional<std::uint64_t> number_of(std::string_view key) const;
 

@@ -17,18 +17,19 @@ outcome run_kubernetes_nodes(const settings& chosen) {
   if (!chosen.compact_other_keys)
     require_empty_store(loop, *servers.front());
   const auto nodes = static_cast<double>(chosen.nodes);
+  const auto pod_count = 30 * chosen.nodes;
   watched_resource pods{loop,
                         chosen,
                         {.name = "pods",
-                         .objects = 30 * chosen.nodes,
-                         .text = {chosen.value_size, false},
+                         .objects = pod_count,
+                         .text = {pod_profile, pod_count, chosen.value_size, true},
                          .calls_per_second = nodes / 25,
                          .cycle = {create, update, get, update, remove, update, get, update}}};
   watched_resource leases{loop,
                           chosen,
                           {.name = "leases",
                            .objects = chosen.nodes,
-                           .text = {500, false},
+                           .text = {lease_profile, chosen.nodes, 500, true},
                            .calls_per_second = nodes / 10,
                            .cycle = {update}}};
   object_lister lister{loop, pods.objects(), pods_per_page};

@@ -22,14 +22,15 @@ std::vector<resource_shape> shapes_of(const settings& chosen) {
   using enum object_source::verb;
   const auto nodes = static_cast<double>(chosen.nodes);
   const bool compresses = !chosen.random_values;
+  const auto pods = 9 * chosen.nodes;
   std::vector<resource_shape> shapes{
     {"pods",
-     9 * chosen.nodes,
-     {chosen.value_size, compresses},
+     pods,
+     {pod_profile, pods, chosen.value_size, compresses},
      chosen.churn * nodes * 7 / 200,
      {create, update_recent, update_recent, update_recent, update_recent, update_recent, remove}},
-    {"nodes", chosen.nodes, {8000, compresses}, nodes / 300, {update}},
-    {"leases", chosen.nodes, {485, compresses}, nodes / 10, {update}}};
+    {"nodes", chosen.nodes, {node_profile, chosen.nodes, 8000, compresses}, nodes / 300, {update}},
+    {"leases", chosen.nodes, {lease_profile, chosen.nodes, 485, compresses}, nodes / 10, {update}}};
   for (auto& each : shapes) {
     each.calls_per_second *= chosen.speed;
     each.calls_in_flight = calls_in_flight;
@@ -54,10 +55,11 @@ outcome run_kubernetes_scale(const settings& chosen) {
   for (const auto& shape : shapes_of(chosen))
     listers.emplace_back(loop, resources.emplace_back(loop, chosen, shape).objects(), keys_per_page,
                          " of " + shape.name);
+  const auto event_count = 90 * chosen.nodes;
   // With less churn, events live longer, so that their number stays the same.
   event_source events{chosen.prefix + "events/",
-                      90 * chosen.nodes,
-                      {700, !chosen.random_values},
+                      event_count,
+                      {event_profile, event_count, 700, !chosen.random_values},
                       static_cast<std::uint64_t>(3600 / chosen.churn / chosen.speed)};
   const auto writers = connect_all(loop, chosen, api_servers, large_window);
   prepare(loop, {events, writers, {.total = 1}}, "a lease grant");

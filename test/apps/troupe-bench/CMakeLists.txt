@@ -1,4 +1,4 @@
-troupe_test(troupe_bench_test SOURCES *_test.cpp LINKS troupe_bench_parts lz4)
+troupe_test(troupe_bench_test SOURCES *_test.cpp LINKS troupe_bench_parts lz4 PkgConfig::troupe_zstd)
 
 set(programs $<TARGET_FILE:troupe-bench> $<TARGET_FILE:troupe> ${ETCD_PROGRAM})
 troupe_python_test(troupe_bench_with_troupe SCRIPT program_test.py ARGUMENTS ${programs} Troupe Usage)
