@@ -1,5 +1,6 @@
 """Tokens, users and roles on a cluster of three: followers, restarts, snapshots and backups."""
 
+import os
 import signal
 import subprocess
 import time
@@ -69,7 +70,7 @@ class Followers(Cluster):
         for number, (method, fields) in enumerate(requests * 4):
             key = b"granted/%d" % number
             self.cluster[1].signal(signal.SIGSTOP)
-            self.root.call("KV/Put", key=b"delay", value=bytes(200_000))
+            self.root.call("KV/Put", key=b"delay", value=os.urandom(200_000))
             self.root.call("Auth/RoleGrantPermission", name="alice", perm={"permType": "READWRITE", "key": key})
             self.root = self.root.login("root")
             token = self.alice.login("alice").token if log_in else self.alice.token
@@ -307,7 +308,7 @@ class State(Cluster):
 
         def log_is_released():
             for _ in range(20):
-                self.root.call("KV/Txn", failure=[{"request_put": {"key": b"filler", "value": bytes(1 << 20)}}])
+                self.root.call("KV/Txn", failure=[{"request_put": {"key": b"filler", "value": os.urandom(1 << 20)}}])
             for member in running:
                 self.connect(member, self.root.token).call("Maintenance/Defragment")
             return not any(path.exists() for path in needed)

@@ -73,7 +73,8 @@ class SlowLinks(ClusterCase):
             self.enterContext(slow_peer_port(member))
         leader, *followers = self.start()
         with self.observing() as seen, Caller(leader) as caller, ThreadPoolExecutor(28) as pool:
-            puts = list(pool.map(lambda n: caller.status("KV/Put", key=b"%d" % n, value=bytes(250_000)), range(28)))
+            puts = list(pool.map(lambda n: caller.status("KV/Put", key=b"%d" % n, value=os.urandom(250_000)),
+                                 range(28)))
             applied = "etcd_server_proposals_applied_total"
             index = leader.metric(applied)
             wait_until(lambda: all(each.metric(applied) >= index for each in followers), self.members.log_tail)

@@ -169,7 +169,7 @@ class MixedCluster(unittest.TestCase):
         def released():
             with Connection(API, self.members.leader(), "root") as store:
                 for _ in range(50):
-                    store.call("KV/Txn", failure=[WRITERS["put"](b"filler", bytes(1 << 20))])
+                    store.call("KV/Txn", failure=[WRITERS["put"](b"filler", random.randbytes(1 << 20))])
             self.flush()
             return not any(path.exists() for path in needed)
 

@@ -220,7 +220,8 @@ class RollingUpgrade:
         """
         running = [member for member in self.cluster.members.values() if member.running]
         leader = self.cluster.leader()
-        filler = self.api.TxnRequest(failure=[{"request_put": {"key": b"filler", "value": bytes(1 << 20)}}])
+        value = os.urandom(1 << 20) + bytes(400 << 10)  # only the new release compresses it, to 1 MiB
+        filler = self.api.TxnRequest(failure=[{"request_put": {"key": b"filler", "value": value}}])
         needed = [max((member.data_dir / "log").glob("0*")) for member in running]
 
         def released():

@@ -1,6 +1,7 @@
 #include "messages/feature_level.hpp"
 #include "storage/raft_log/raft_log_segment.hpp"
 #include "test/actors/cluster/cluster_fixture.hpp"
+#include "test/support/incompressible.hpp"
 
 #include <atomic>
 #include <filesystem>
@@ -214,7 +215,7 @@ TEST(in_process_cluster, snapshot_arrives_after_healing_and_embedded_clients_con
   const auto store = members->connect(members->leader());
   constexpr std::size_t keys = 40;
   for (std::size_t i = 0; i < keys; ++i)
-    put_surely(store, "key" + std::to_string(i), std::string(8000, 'x'));
+    put_surely(store, "key" + std::to_string(i), test::incompressible(8000, i));
   for (const auto other : {(behind + 1) % 3, (behind + 2) % 3})
     ASSERT_TRUE(eventually([&] {
       raw_client{members->member(other)}.call(clients::pb::DefragmentRequest{});

@@ -3,6 +3,7 @@
 #include "actors/node/data/opened_data.hpp"
 #include "actors/sim/core/simulated_disk.hpp"
 #include "storage/storage_error.hpp"
+#include "test/support/incompressible.hpp"
 
 #include <algorithm>
 #include <gtest/gtest.h>
@@ -143,7 +144,7 @@ TEST(installation, a_damaged_log_is_none_where_the_new_state_holds_what_is_lost)
     for (std::uint64_t index = 2; index <= 8; ++index)
       log->append(promised, std::vector{entry{.id = {{1}, {index}},
                                               .origin = {},
-                                              .payload = blob{std::string(600 << 10, 'x')}}});
+                                              .payload = blob{test::incompressible(600 << 10)}}});
   }
   member.disk.corrupt(root + "/log/0000000000000002.seg", 5000, 1);
   EXPECT_FALSE(succeeds([&] { member.log(); }));

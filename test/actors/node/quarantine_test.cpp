@@ -7,6 +7,7 @@
 #include "storage/mvcc/record.hpp"
 #include "storage/requests/membership.hpp"
 #include "storage/storage_error.hpp"
+#include "test/support/incompressible.hpp"
 
 #include <gtest/gtest.h>
 #include <string>
@@ -153,9 +154,10 @@ TEST_F(quarantined_member, needs_no_part_of_its_log_that_its_state_holds) {
   {
     const auto data = open();
     for (std::uint64_t index = 2; index <= 8; ++index)
-      data.log->append(data.hard, std::vector{entry{.id = {{1}, {index}},
-                                                    .kind = entry_kind::command,
-                                                    .payload = blob{std::string(600 << 10, 'x')}}});
+      data.log->append(data.hard,
+                       std::vector{entry{.id = {{1}, {index}},
+                                         .kind = entry_kind::command,
+                                         .payload = blob{test::incompressible(600 << 10)}}});
   }
   disk.corrupt(root + "/log/0000000000000002.seg", 5000, 1);
   EXPECT_THROW(open(), storage::storage_error) << "its state holds entry 1 alone";

@@ -3,6 +3,7 @@
 #include "actors/sim/core/simulated_disk.hpp"
 #include "actors/storage/storage_actor.hpp"
 #include "test/support/actor_fixture.hpp"
+#include "test/support/incompressible.hpp"
 #include "test/support/recorder.hpp"
 
 #include <algorithm>
@@ -47,10 +48,10 @@ protected:
   /// Entries that take half a segment each.
   void fill(std::uint64_t first, std::uint64_t last) {
     for (auto i = first; i <= last; ++i) {
-      send(storage,
-           persist{.state = {},
-                   .entries = {{.id = {{1}, {i}}, .payload = blob{std::string(segment / 2, 'x')}}},
-                   .batch = i});
+      send(storage, persist{.state = {},
+                            .entries = {{.id = {{1}, {i}},
+                                         .payload = blob{test::incompressible(segment / 2)}}},
+                            .batch = i});
       run();
     }
   }
@@ -197,9 +198,10 @@ TEST_F(kept_log_test, the_next_file_is_ready_before_it_is_needed) {
 }
 
 TEST_F(kept_log_test, writes_go_on_while_the_next_file_is_made) {
-  send(storage, persist{.state = {},
-                        .entries = {{.id = {{1}, {1}}, .payload = blob{std::string(segment, 'x')}}},
-                        .batch = 1});
+  send(storage,
+       persist{.state = {},
+               .entries = {{.id = {{1}, {1}}, .payload = blob{test::incompressible(segment)}}},
+               .batch = 1});
   step(storage);
   step(storage);
   for (std::uint64_t i = 2; i < 5; ++i) {

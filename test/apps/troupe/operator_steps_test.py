@@ -265,7 +265,7 @@ class Pair(Steps):
         self.write(survivor)
         with Caller(survivor) as caller:
             for number in range(2700):
-                caller.call("KV/Put", key=b"data/%d" % number, value=bytes(1 if number < 2500 else 60_000))
+                caller.call("KV/Put", key=b"data/%d" % number, value=os.urandom(1 if number < 2500 else 60_000))
         lost.start()
         until(lambda: lost.polled_metric("etcd_debugging_mvcc_current_revision") > 2550, lost.log_tail)
         self.assertEqual(survivor.metric("troupe_witness_alone"), 1)

@@ -218,7 +218,7 @@ class Joining(Case):
         second.arguments.append(f"--listen-peer-urls={second.peer_url}")
         second.peer_address = url.removeprefix("http://")
         second.initial_cluster = f"{first.initial_cluster},m2={url}"
-        revision = caller.call("KV/Put", key=b"k", value=b"v" * 1_000_000).header.revision
+        revision = caller.call("KV/Put", key=b"k", value=os.urandom(1_000_000)).header.revision
         self.add_learner(caller, url)
         second.start()
         until(lambda: second.polled_metric("etcd_server_has_leader"), second.log_tail)

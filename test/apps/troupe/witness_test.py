@@ -281,7 +281,7 @@ class Client(Case):
         self.write(leader)
         with Caller(leader) as caller:
             for number in range(100):
-                caller.call("KV/Put", key=b"large/%d" % number, value=bytes(1 << 20))
+                caller.call("KV/Put", key=b"large/%d" % number, value=os.urandom(1 << 20))
             caller.call("Maintenance/Defragment")
         until(lambda: not (leader.data_dir / "log/0000000000000001.seg").exists(), "the release of the log")
         follower.start()

@@ -210,7 +210,7 @@ class Waits(V2Case):
         behind.signal(signal.SIGSTOP)
         with Caller(self.server) as caller:
             for number in range(100):
-                caller.call("KV/Put", key=b"%d" % number, value=bytes(1 << 20))
+                caller.call("KV/Put", key=b"%d" % number, value=os.urandom(1 << 20))
         self.put("/k", "missed")
         for member in others:
             with Caller(member) as caller:
