@@ -102,6 +102,7 @@ function(troupe_find_dependencies out)
     list(APPEND missing "RocksDB before 10.6, and not 8.1 to 8.3.2 (found ${RocksDB_VERSION})")
   endif()
   troupe_find_module(jemalloc jemalloc)
+  troupe_find_module(lz4 liblz4)
   troupe_find_module(xcrypt libxcrypt)
   troupe_find_module(xxhash libxxhash)
 

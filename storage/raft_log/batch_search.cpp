@@ -33,6 +33,8 @@ void read_remains(const file& segment, const record_stamp& stamp, batch_number a
       found.entries.push_back(std::move(*one));
     else if (const auto state = hard_state_of(*record))
       found.state = state;
+    else
+      found.entries.append_range(decompress_entries(*record, stamp));
   }
 }
 

@@ -180,13 +180,12 @@ void raft_log::begin_erasure() {
 void raft_log::write_batch(std::span<const log_group> groups) {
   auto& current = segments_.back();
   auto number = highest_ + 1;
-  batch_writer writer{buffer_.obtain(batch_bytes(groups)), current.stamp(), number};
-  auto had_state = false;
-  for (const auto& group : groups) {
-    stage(group, writer);
-    had_state = had_state || group.state;
-  }
-  if (had_state)
+  const auto plain_bytes = batch_bytes(groups);
+  batch_writer writer{buffer_.obtain(plain_bytes), current.stamp(), number};
+  // No batch takes less than a block.
+  const bool compresses = plain_bytes > block_bytes && current.format() > plain_raft_log_format;
+  stage(groups, writer, compresses ? &compressor_ : nullptr);
+  if (std::ranges::any_of(groups, [](const log_group& group) { return group.state.has_value(); }))
     writer.add(state_);
   auto blocks = writer.finish(newest_, last());
   current.write_batch(blocks);
@@ -195,23 +194,41 @@ void raft_log::write_batch(std::span<const log_group> groups) {
   closed_ = groups.empty();
 }
 
-/// Entries to the batch and the index; the state is only taken over, for the newest is enough.
-void raft_log::stage(const log_group& group, batch_writer& writer) {
-  if (group.state)
-    state_ = *group.state;
-  if (group.entries.empty())
-    return;
-  state_.settled = false;
+/// Adds the entries to the batch and the index, in runs that may span groups. Only the newest hard
+/// state is kept.
+void raft_log::stage(std::span<const log_group> groups, batch_writer& writer,
+                     batch_compressor* compressor) {
   const auto& current = segments_.back();
-  if (group.entries.front().id.index <= last().index)
-    cut_to(group.entries.front().id.index - 1, writer);
-  for (const auto& x : group.entries) {
-    index_.append(x.id, {.segment = current.number(),
-                         .offset = current.end() + writer.position(),
-                         .bytes = entry_record_bytes + x.payload.size(),
-                         .position = position_});
-    writer.add(x);
+  std::vector<const entry*> run;
+  std::uint64_t run_bytes = 0;
+  const auto end_run = [&] {
+    if (run.front()->id.index <= last().index)
+      cut_to(run.front()->id.index - 1, writer);
+    const auto begin = writer.position();
+    const bool is_compressed = writer.add(run, last(), compressor);
+    index_.append(run.back()->id, {.segment = current.number(),
+                                   .offset = current.end() + begin,
+                                   .bytes = writer.position() - begin,
+                                   .position = position_,
+                                   .count = run.size(),
+                                   .is_compressed = is_compressed});
+    run.clear();
+    run_bytes = 0;
+  };
+  for (const auto& group : groups) {
+    state_ = group.state.value_or(state_);
+    state_.settled &= group.entries.empty();
+    for (const auto& x : group.entries) {
+      if (!run.empty()
+          && (run_bytes >= run_bytes_limit || x.id.term != run.back()->id.term
+              || x.id.index != run.back()->id.index + 1))
+        end_run();
+      run.push_back(&x);
+      run_bytes += entry_record_bytes + x.payload.size();
+    }
   }
+  if (!run.empty())
+    end_run();
 }
 
 void raft_log::cut_to(log_index last, batch_writer& writer) {
@@ -264,13 +281,15 @@ std::string raft_log::path_of(segment_number number) const {
 
 void raft_log::start_segment() {
   auto number = segments_.empty() ? segment_number{1} : segments_.back().number() + 1;
-  segment_description description{.cluster = options_.cluster,
-                                  .member = options_.member,
-                                  .salt = options_.salt,
-                                  .number = highest_ + 1,
-                                  .previous = newest_,
-                                  .before = last(),
-                                  .state = state_};
+  segment_description description{
+    .cluster = options_.cluster,
+    .member = options_.member,
+    .salt = options_.salt,
+    .number = highest_ + 1,
+    .previous = newest_,
+    .before = last(),
+    .state = state_,
+    .format = options_.suffix == segment_suffix ? raft_log_format : plain_raft_log_format};
   auto path = path_of(number);
   const bool is_ready = next_file_ != nullptr;
   lacks_room_ = false;
@@ -438,6 +457,11 @@ void raft_log::read_run(const log_run& run, log_index first, log_index last, std
   std::vector<std::byte> bytes(run.bytes);
   bytes.resize(from.storage().read(run.offset, bytes));
   std::span<const std::byte> rest{bytes};
+  std::string plain;
+  if (run.is_compressed) {
+    plain = decompress_records(decode_record(rest, from.stamp().seed).value_or(record_view{}));
+    rest = std::as_bytes(std::span{plain});
+  }
   for (auto index = run.first; index < last; index = index + 1) {
     auto record = decode_record(rest, from.stamp().seed);
     if (!record || record->type != record_type::entry || record->id != entry_id{run.term, index}

@@ -47,7 +47,8 @@ struct raft_log_options {
   /// The state machine has everything up to this entry on disk. Damage that costs nothing else does
   /// not keep a log from being opened: it begins behind it.
   entry_id held;
-  /// Of a new log's segments. An existing log keeps its own until `keep_files` changes it.
+  /// Of a new log's segments. An existing log keeps its own until `keep_files` changes it. Segments
+  /// that begin with `old_segment_suffix` are not compressed, so that release 0.6 can read them.
   std::string_view suffix = segment_suffix;
   /// Called with what is readable, before any file changes; throws to refuse the log. If it is
   /// null, a log whose lost tail `was_synced` is refused.
@@ -55,7 +56,7 @@ struct raft_log_options {
 };
 
 /// How much of a log stays for members that lag behind. What a restart needs stays in any case, and
-/// counts.
+/// counts. The sizes are those in the files, after compression.
 struct log_retention {
   /// Of what is known to be needed, at most: else a member that is away would fill the disk.
   std::uint64_t most_bytes = 0;
@@ -150,7 +151,7 @@ public:
     return index_.term_of(index);
   }
 
-  /// Entries in [first, last), at least one; at most `max_bytes` of payload in total unless the
+  /// Entries in [first, last), at least one; at most `max_bytes` of plain payload unless the
   /// first is larger. @pre before_first().index < first < last <= last().index + 1.
   /// @throws storage_error `data_damaged` if a record is not what was written.
   std::vector<entry> read(log_index first, log_index last, std::uint64_t max_bytes) const;
@@ -207,7 +208,7 @@ private:
   void restore_segments();
   std::unique_ptr<file> take_file(const std::string& path);
   void write_batch(std::span<const log_group> groups);
-  void stage(const log_group& group, batch_writer& writer);
+  void stage(std::span<const log_group> groups, batch_writer& writer, batch_compressor* compressor);
   void cut_to(log_index last, batch_writer& writer);
   void recycle_oldest();
   const log_segment& segment(segment_number number) const;
@@ -251,6 +252,7 @@ private:
   std::uint64_t position_ = 0;
   bool closed_ = true;
   block_buffer buffer_;
+  batch_compressor compressor_;
   /// Why the log is done; empty while it is not.
   std::string failure_;
 };

@@ -7,12 +7,10 @@
 namespace troupe::storage {
 namespace {
 
-// Who wants one entry reads its run up to it: keep that cheap.
-constexpr std::uint64_t run_bytes_limit = std::uint64_t{64} << 10;
-
 bool continues(const log_run& run, entry_id id, const record_place& place) {
-  return run.segment == place.segment && run.term == id.term
-         && run.offset + run.bytes == place.offset && run.bytes < run_bytes_limit;
+  return !run.is_compressed && !place.is_compressed && run.segment == place.segment
+         && run.term == id.term && run.offset + run.bytes == place.offset
+         && run.bytes < run_bytes_limit;
 }
 
 } // namespace
@@ -22,19 +20,20 @@ entry_id raft_log_index::last() const {
 }
 
 void raft_log_index::append(entry_id id, const record_place& place) {
-  ensure(id.index == last().index + 1, "entries of the log are consecutive");
+  ensure(id.index == last().index + place.count, "entries of the log are consecutive");
   if (!runs_.empty() && continues(runs_.back(), id, place)) {
     runs_.back().bytes += place.bytes;
-    ++runs_.back().count;
+    runs_.back().count += place.count;
     return;
   }
   runs_.push_back({.segment = place.segment,
                    .offset = place.offset,
                    .bytes = place.bytes,
                    .term = id.term,
-                   .first = id.index,
-                   .count = 1,
-                   .position = place.position});
+                   .first = last().index + 1,
+                   .count = place.count,
+                   .position = place.position,
+                   .is_compressed = place.is_compressed});
 }
 
 void raft_log_index::cut(entry_id last) {

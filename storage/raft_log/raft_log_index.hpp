@@ -8,6 +8,9 @@
 
 namespace troupe::storage {
 
+/// A run ends once its plain records have this size. A read of one entry reads its whole run.
+inline constexpr std::uint64_t run_bytes_limit = std::uint64_t{64} << 10;
+
 /// Consecutive entries of one term whose records lie one after the other in one segment.
 struct log_run {
   segment_number segment;
@@ -20,18 +23,22 @@ struct log_run {
   std::uint64_t count = 0;
   /// Bytes of the whole log, over all segments since it was opened, before this run.
   std::uint64_t position = 0;
+  /// The run is one `compressed_entries` record.
+  bool is_compressed = false;
 
   log_index last() const {
     return first + (count - 1);
   }
 };
 
-/// Where an entry's record starts.
+/// Where the records of `count` consecutive entries of one term are.
 struct record_place {
   segment_number segment;
   std::uint64_t offset = 0;
   std::uint64_t bytes = 0;
   std::uint64_t position = 0;
+  std::uint64_t count = 1;
+  bool is_compressed = false;
 };
 
 /// Which entries the log holds and where: about 60 bytes per batch, not per entry.
@@ -45,7 +52,7 @@ public:
 
   entry_id last() const;
 
-  /// @pre id.index is last().index + 1.
+  /// Adds the entries up to `id`. @pre id.index is last().index + place.count.
   void append(entry_id id, const record_place& place);
 
   /// `last` becomes the last entry. If it lies before the first one, the log starts anew after it.

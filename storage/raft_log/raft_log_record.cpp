@@ -81,6 +81,10 @@ std::uint32_t extend_digest(std::uint32_t digest, std::uint32_t checksum) {
   return crc32c(bytes, digest);
 }
 
+std::string_view as_text(std::span<const std::byte> bytes) {
+  return {reinterpret_cast<const char*>(bytes.data()), bytes.size()};
+}
+
 bool belongs_to(const record_view& record, const record_stamp& stamp) {
   return record.cluster == stamp.cluster && record.member == stamp.member;
 }
@@ -156,8 +160,37 @@ std::optional<entry> entry_of(const record_view& record) {
   return entry{.id = record.id,
                .kind = record.kind,
                .origin = {{get64(record.body, 0)}, {get64(record.body, 8)}, get64(record.body, 16)},
-               .payload =
-                 blob{std::string{reinterpret_cast<const char*>(payload.data()), payload.size()}}};
+               .payload = blob{std::string{as_text(payload)}}};
+}
+
+std::optional<entry_id> entry_before(const record_view& record) {
+  if (record.type != record_type::compressed_entries || record.bytes() < compressed_record_bytes
+      || get64(record.body, 8) >= record.id.index.value)
+    return std::nullopt;
+  return entry_id{{get64(record.body, 0)}, {get64(record.body, 8)}};
+}
+
+std::string decompress_records(const record_view& record) {
+  if (!entry_before(record))
+    return {};
+  return batch_compressor::decompress(
+    as_text(record.body).substr(compressed_record_bytes - record_header_bytes));
+}
+
+std::vector<entry> decompress_entries(const record_view& record, const record_stamp& stamp) {
+  const auto before = entry_before(record).value_or(record.id);
+  const auto plain = decompress_records(record);
+  auto rest = std::as_bytes(std::span{plain});
+  std::vector<entry> result;
+  for (auto index = before.index; index < record.id.index; index = index + 1) {
+    const auto inner = decode_record(rest, stamp.seed);
+    auto found = inner && belongs_to(*inner, stamp) ? entry_of(*inner) : std::nullopt;
+    if (!found || found->id != entry_id{record.id.term, index + 1})
+      return {};
+    result.push_back(std::move(*found));
+    rest = rest.subspan(inner->bytes());
+  }
+  return result;
 }
 
 std::optional<batch_frame> decode_batch_frame(std::span<const std::byte> bytes,
@@ -222,6 +255,29 @@ void batch_writer::add(const entry& x) {
               record.begin() + entry_record_bytes);
   position_ += record.size();
   seal(begin);
+}
+
+bool batch_writer::add(std::span<const entry* const> run, entry_id before,
+                       batch_compressor* compressor) {
+  const auto without_run = *this;
+  const auto begin = position_;
+  for (const auto* x : run)
+    add(*x);
+  if (compressor == nullptr)
+    return false;
+  const auto compressed =
+    compressor->compress(as_text(bytes_.subspan(begin, position_ - begin)), run.size());
+  if (compressed.empty())
+    return false;
+  *this = without_run;
+  const auto record = bytes_.subspan(begin, compressed_record_bytes + compressed.size());
+  put_header(record, stamp_, number_, record_type::compressed_entries, run.back()->id);
+  put(record, at_body, before.term.value);
+  put(record, at_body + 8, before.index.value);
+  compressed.copy(reinterpret_cast<char*>(&record[compressed_record_bytes]), compressed.size());
+  position_ += record.size();
+  seal(begin);
+  return true;
 }
 
 void batch_writer::add_cut(entry_id last) {

@@ -1,12 +1,14 @@
 #pragma once
 
 #include "messages/raft.hpp"
+#include "storage/batch_compressor.hpp"
 #include "storage/fs/file_system.hpp"
 
 #include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <span>
+#include <string>
 #include <vector>
 
 /// The bytes of the Raft log: records and the batches they form. No I/O. format.md has the layouts.
@@ -44,6 +46,8 @@ enum class record_type : std::uint8_t {
   entry = 4,
   /// Entries above `id.index` are no longer in the log.
   cut = 5,
+  /// The records of consecutive entries of one term, compressed together. `id` is the last one's.
+  compressed_entries = 6,
 };
 
 inline constexpr std::size_t record_header_bytes = 56;
@@ -53,6 +57,8 @@ inline constexpr std::size_t hard_state_record_bytes = record_header_bytes + 16;
 inline constexpr std::size_t cut_record_bytes = record_header_bytes;
 /// Without the payload.
 inline constexpr std::size_t entry_record_bytes = record_header_bytes + 24;
+/// Without the compressed bytes.
+inline constexpr std::size_t compressed_record_bytes = record_header_bytes + 16;
 
 constexpr std::uint64_t round_up_to_block(std::uint64_t bytes) {
   return (bytes + block_bytes - 1) / block_bytes * block_bytes;
@@ -92,6 +98,17 @@ record_stamp infer_stamp(std::span<const std::byte, batch_record_bytes> bytes);
 std::optional<hard_state> hard_state_of(const record_view& record);
 std::optional<entry> entry_of(const record_view& record);
 
+/// Returns the entry that precedes those of a `compressed_entries` record. Empty if the record has
+/// another type or names no entry.
+std::optional<entry_id> entry_before(const record_view& record);
+
+/// Returns the entry records in a `compressed_entries` record, unverified. Empty if it has another
+/// type or is malformed.
+std::string decompress_records(const record_view& record);
+
+/// Likewise, but verified and decoded.
+std::vector<entry> decompress_entries(const record_view& record, const record_stamp& stamp);
+
 /// What the first record of a batch says.
 struct batch_frame {
   batch_number number;
@@ -126,6 +143,10 @@ public:
   void add(const entry& x);
   void add_cut(entry_id last);
 
+  /// Adds the entries of one term that follow `before`. Returns whether `compressor`, which may be
+  /// null, has made one record of them. `bytes` needs room for their plain records in any case.
+  bool add(std::span<const entry* const> run, entry_id before, batch_compressor* compressor);
+
   /// Where the next record will start, counted from the start of the batch.
   std::size_t position() const {
     return position_;
@@ -156,6 +177,8 @@ struct segment_description {
   /// The log's last entry when the segment began; who reads the log from here starts with it.
   entry_id before;
   hard_state state;
+  /// Stored in the preamble, not in the records.
+  std::uint32_t format = 1;
 };
 
 inline constexpr std::size_t segment_description_bytes =

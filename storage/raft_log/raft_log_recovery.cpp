@@ -263,11 +263,13 @@ private:
     if (found->entries.empty() ? found->last() != last
                                : found->entries.front().id != entry_id{last.term, last.index + 1}) {
       first = std::ranges::find_if(records, [&](const record_view& record) {
+        if (const auto before = entry_before(record))
+          return before->index <= held.index && held.index < record.id.index;
         return record.type == record_type::entry && record.id.index == held.index + 1;
       });
       if (first == records.end() && found->last().index > held.index)
         return false;
-      restart_after(first == records.end() ? found->last() : held);
+      restart_after(first == records.end() ? found->last() : entry_before(*first).value_or(held));
     }
     result_.damage = segment.path() + ": " + invalid_batch_at(segment);
     lacks_state_ = true;
@@ -298,6 +300,8 @@ private:
       take_state(*state);
     else if (auto x = entry_of(record))
       take_entry(segment, std::move(*x), place);
+    else if (const auto before = entry_before(record))
+      take_compressed(segment, record, before->index, place);
     else if (record.type == record_type::cut)
       take_cut(segment, record.id);
     else
@@ -313,6 +317,21 @@ private:
     result_.state.settled = false;
     if (options_.return_entries)
       result_.entries.push_back(std::move(x));
+  }
+
+  /// Decompresses only if the entries are wanted: a log may hold many times its size.
+  void take_compressed(const log_segment& segment, const record_view& record, log_index before,
+                       record_place place) {
+    place.count = record.id.index - before;
+    place.is_compressed = true;
+    const auto entries =
+      options_.return_entries ? decompress_entries(record, segment.stamp()) : std::vector<entry>{};
+    if (before != result_.index.last().index || (options_.return_entries && entries.empty()))
+      fail_damaged(segment.path(),
+                   "invalid compressed entries at byte " + std::to_string(place.offset));
+    result_.index.append(record.id, place);
+    result_.state.settled = false;
+    result_.entries.append_range(entries);
   }
 
   /// A cut below the oldest file's base is no damage: what lay there is released.

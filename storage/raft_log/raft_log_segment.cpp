@@ -100,7 +100,7 @@ void encode_segment_header(std::span<std::byte> block, segment_number number,
                            const segment_description& x) {
   std::fill(block.begin(), block.end(), std::byte{});
   put_text(block, 0, magic);
-  put32(block, at_format, raft_log_format);
+  put32(block, at_format, x.format);
   put_text(block, at_version, std::string_view{TROUPE_VERSION}.substr(0, version_bytes));
   put32(block, at_preamble_checksum, crc32c(block.first(at_preamble_checksum)));
   encode_segment_description(block.subspan(preamble_bytes, segment_description_bytes), number, x);
@@ -118,7 +118,10 @@ std::optional<segment_description> read_segment_header(const file& from, const s
                                             + ", but this release supports formats up to "
                                             + std::to_string(raft_log_format)
                                             + "; use that release of Troupe or a newer one"};
-  return decode_segment_description(std::span{block}.subspan(preamble_bytes), number);
+  auto result = decode_segment_description(std::span{block}.subspan(preamble_bytes), number);
+  if (result)
+    result->format = format;
+  return result;
 }
 
 std::optional<stored_batch> read_batch(const file& from, std::uint64_t offset,
@@ -147,7 +150,8 @@ log_segment::log_segment(std::string path, std::unique_ptr<file> storage, segmen
                          const segment_description& description)
     : path_(std::move(path)), storage_(std::move(storage)), number_(number),
       stamp_{description.cluster, description.member, record_seed(number, description.salt)},
-      base_(description.before), filled_(storage_->size() / block_bytes * block_bytes) {}
+      format_(description.format), base_(description.before),
+      filled_(storage_->size() / block_bytes * block_bytes) {}
 
 void log_segment::write_batch(std::span<const std::byte> blocks) {
   storage_->write_durable(end_, blocks);

@@ -13,8 +13,10 @@
 
 namespace troupe::storage {
 
-/// The format this code writes, and the newest it reads.
-inline constexpr std::uint32_t raft_log_format = 1;
+/// The newest format that this code reads and writes.
+inline constexpr std::uint32_t raft_log_format = 2;
+/// The format of release 0.6, without `compressed_entries` records.
+inline constexpr std::uint32_t plain_raft_log_format = 1;
 
 /// The first block of a segment describes it; batches follow.
 inline constexpr std::uint64_t first_batch_offset = block_bytes;
@@ -72,6 +74,10 @@ public:
     return stamp_;
   }
 
+  std::uint32_t format() const {
+    return format_;
+  }
+
   const file& storage() const {
     return *storage_;
   }
@@ -120,6 +126,7 @@ private:
   std::unique_ptr<file> storage_;
   segment_number number_;
   record_stamp stamp_;
+  std::uint32_t format_;
   entry_id base_;
   std::uint64_t end_ = first_batch_offset;
   /// The file's size in whole blocks.

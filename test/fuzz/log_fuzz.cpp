@@ -94,6 +94,11 @@ std::vector<std::string> encoded_seeds() {
                 std::vector{entry_at(first, {term}), entry_at(first + 1, {term})});
     seeds.push_back(encode(disk));
     log->close_batch();
+    if (term == 2) {
+      auto compressed = entry_at(log->last().index + 1, {term});
+      compressed.payload = blob{std::string(block_bytes, 'x')};
+      log->append(std::nullopt, std::span{&compressed, 1});
+    }
     if (term == 3)
       log->skip_to({{term}, {20}});
     seeds.push_back(encode(disk));

@@ -147,7 +147,8 @@ private:
     if (chance(20) && first > lowest)
       first = lowest + random_() % (first - lowest);
     if (chance(80))
-      result.second = make_entries(first, random_() % 5, ++term_, random_() % 3000);
+      result.second = make_entries(first, random_() % 5, ++term_, random_() % 3000,
+                                   chance(30) ? random_() % 40'000 : 0);
     return result;
   }
 
@@ -246,7 +247,7 @@ protected:
     log->release(id(1, 5));
     log->close_batch();
     for (std::uint64_t i = 6; i <= 9; ++i)
-      append(*log, std::nullopt, make_entries(i, 2, 2, 3000));
+      append(*log, std::nullopt, make_entries(i, 2, 2, 3000, i % 2 * 5000));
     log->release(id(2, 8));
     log = reopen(log).log;
     append(*log, make_state(9), make_entries(11, 1, 3));
@@ -344,23 +345,24 @@ TEST_F(EveryCall, RemainsOfALostBatchDoNotMixWithTheNext) {
   auto empty = disk.contents(path_of(1));
   // The second record starts with a block, where a crash may cut.
   auto first_payload = block_bytes - batch_record_bytes - entry_record_bytes;
-  auto batch_of = [&](char fill) {
+  auto batch_of = [&](std::uint64_t seed) {
     auto log = open().log;
-    log->append(std::nullopt, std::vector{make_entry(1, 1, std::string(first_payload, fill)),
-                                          make_entry(2, 1, std::string(4000, fill))});
+    log->append(std::nullopt,
+                std::vector{make_entry(1, 1, test::incompressible(first_payload, seed)),
+                            make_entry(2, 1, test::incompressible(4000, seed + 10))});
     log.reset();
     return disk.contents(path_of(1));
   };
-  auto first = batch_of('a');
+  auto first = batch_of(1);
   disk.set_contents(path_of(1), empty + std::string(sim::sector_bytes, '\0')
                                   + first.substr(empty.size() + sim::sector_bytes));
   ASSERT_TRUE(open().entries.empty());
-  auto second = batch_of('b');
+  auto second = batch_of(2);
   ASSERT_EQ(open().entries.size(), 2U);
   for (auto cut = empty.size() + sim::sector_bytes; cut < second.size(); cut += sim::sector_bytes) {
     disk.set_contents(path_of(1), second.substr(0, cut) + first.substr(cut));
     auto found = open().entries;
-    auto all_that_differs = cut >= second.find_last_of('b') + 1;
+    auto all_that_differs = cut >= second.find_last_not_of('\0') + 1;
     EXPECT_EQ(found.size(), all_that_differs ? 2U : 0U) << "cut at " << cut;
   }
 }

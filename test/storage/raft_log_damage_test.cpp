@@ -34,11 +34,12 @@ protected:
     options.segment_bytes = 5 * block_bytes;
     auto log = open().log;
     for (std::uint64_t i = 1; i <= 9; ++i)
-      append(*log, make_state(1, 0, i), make_entries(i, 1, 1, 900));
+      append(*log, make_state(1, 0, i), make_entries(i, 1, 1, 900, repeated_bytes_));
     log->release(log->last());
     for (std::uint64_t i = 10; i <= 17; ++i)
-      append(*log, make_state(2, 0, i), make_entries(i, 2, 2, 900));
-    append(*log, make_state(3), make_entries(16, 4, 3, 1500)); // cuts, and fills two blocks
+      append(*log, make_state(2, 0, i), make_entries(i, 2, 2, 900, repeated_bytes_));
+    // Cuts, and fills two blocks.
+    append(*log, make_state(3), make_entries(16, 4, 3, 1500, repeated_bytes_));
     log.reset();
     for (const auto& name : files())
       image_[name] = disk.contents(log_directory + "/" + name);
@@ -103,8 +104,12 @@ protected:
 
   /// Where the blocks of the newest batch begin and end in the newest file.
   std::pair<std::size_t, std::size_t> newest_batch() const {
-    const auto& bytes = image_.at(newest());
-    auto number = parse_segment_file_name(newest()).value();
+    return last_batch(newest());
+  }
+
+  std::pair<std::size_t, std::size_t> last_batch(const std::string& name) const {
+    const auto& bytes = image_.at(name);
+    auto number = parse_segment_file_name(name).value();
     record_stamp stamp{options.cluster, options.member, record_seed(number, options.salt)};
     std::pair<std::size_t, std::size_t> result{0, block_bytes};
     for (std::size_t at = block_bytes; at < bytes.size(); at = result.second) {
@@ -152,7 +157,24 @@ protected:
 
   std::map<std::string, std::string> image_;
   std::vector<content> history_;
+  std::size_t repeated_bytes_ = 0;
 };
+
+/// The parameter says whether the entries are compressed.
+class DamagedRecords : public DamagedRaftLog, public ::testing::WithParamInterface<bool> {
+protected:
+  DamagedRecords() {
+    repeated_bytes_ = GetParam() ? 3200 : 0;
+  }
+};
+
+INSTANTIATE_TEST_SUITE_P(PlainAndCompressed, DamagedRecords, ::testing::Bool());
+
+TEST_P(DamagedRecords, TheNewestBatchHasTwoBlocksOfTheExpectedKind) {
+  EXPECT_EQ(newest_batch().second - newest_batch().first, 2 * block_bytes);
+  EXPECT_EQ(image_.at(newest()).contains(history_.back().entries.back().payload.view()),
+            !GetParam());
+}
 
 TEST_F(DamagedRaftLog, TheImageIsWorthIt) {
   EXPECT_THAT(files(), ::testing::ElementsAre("0000000000000003.seg", "0000000000000004.seg",
@@ -163,7 +185,7 @@ TEST_F(DamagedRaftLog, TheImageIsWorthIt) {
   EXPECT_THAT(image_.at(newest()).substr(4 * block_bytes), HasSubstr("entry 4 of term 1"));
 }
 
-TEST_F(DamagedRaftLog, AFlipInTheNewestBatchTrimsItAndAnywhereElseLosesNothing) {
+TEST_P(DamagedRecords, AFlipInTheNewestBatchTrimsItAndAnywhereElseLosesNothing) {
   auto [begin, end] = newest_batch();
   for (const auto& [name, bytes] : image_) {
     // Of a spare file one byte per block stands for all: nobody reads it.
@@ -182,7 +204,7 @@ TEST_F(DamagedRaftLog, AFlipInTheNewestBatchTrimsItAndAnywhereElseLosesNothing) 
   }
 }
 
-TEST_F(DamagedRaftLog, AClosingRecordCertifiesTheNewestBatch) {
+TEST_P(DamagedRecords, AClosingRecordCertifiesTheNewestBatch) {
   auto last = newest_batch();
   close();
   auto closing = newest_batch();
@@ -199,14 +221,14 @@ TEST_F(DamagedRaftLog, AClosingRecordCertifiesTheNewestBatch) {
   }
 }
 
-TEST_F(DamagedRaftLog, AFileCutAtAnyByteShowsNoHalfBatch) {
-  auto [begin, end] = newest_batch();
+TEST_P(DamagedRecords, AFileCutAtAnyByteShowsNoHalfBatch) {
+  const auto begin = newest_batch().first;
   for (const auto& [name, bytes] : image_) {
     auto step = name.ends_with(".spare") ? block_bytes : 5 / test::sweep(5);
     for (std::size_t size = 0; size < bytes.size(); size += step) {
       auto found = try_open(name, bytes.substr(0, size));
       std::optional<content> expected;
-      if (name.ends_with(".spare") || (name == newest() && size >= end))
+      if (name.ends_with(".spare") || size >= last_batch(name).second)
         expected = history_.back();
       else if (name == newest() && size >= begin)
         expected = history_.end()[-2];
@@ -220,7 +242,7 @@ TEST_F(DamagedRaftLog, AFileCutAtAnyByteShowsNoHalfBatch) {
   }
 }
 
-TEST_F(DamagedRaftLog, ABlockFromElsewhereIsNeverTaken) {
+TEST_P(DamagedRecords, ABlockFromElsewhereIsNeverTaken) {
   auto [begin, end] = newest_batch();
   for (const auto& [name, bytes] : image_) {
     for (std::size_t to = 0; to < bytes.size() && name.ends_with(".seg"); to += block_bytes) {
@@ -242,7 +264,7 @@ TEST_F(DamagedRaftLog, ABlockFromElsewhereIsNeverTaken) {
   }
 }
 
-TEST_F(DamagedRaftLog, DamageThatCostsOnlyWhatTheStateMachineHoldsIsLeftOut) {
+TEST_P(DamagedRecords, DamageThatCostsOnlyWhatTheStateMachineHoldsIsLeftOut) {
   for (auto [name, bytes] : std::map{image_}) {
     if (name == newest() || name.ends_with(".spare"))
       continue;
@@ -393,7 +415,7 @@ TEST_F(DamagedRaftLog, ANewerFormatIsRefusedByNamingItsVersion) {
   } catch (const storage_error& error) {
     EXPECT_EQ(error.code(), errc::data_newer);
     EXPECT_THAT(error.what(), HasSubstr("9.8.7"));
-    EXPECT_THAT(error.what(), HasSubstr("format 2"));
+    EXPECT_THAT(error.what(), HasSubstr("format 3"));
   }
 }
 
@@ -493,7 +515,9 @@ TEST_F(HostileRaftLog, AValueCannotPassForALaterBatch) {
   sim::simulated_disk fresh{3};
   auto log = raft_log::open(fresh, log_directory, options).log;
   auto shift = block_bytes - batch_record_bytes - entry_record_bytes;
-  log->append(std::nullopt, std::vector{make_entry(1, 1, std::string(shift, 'x') + forged)});
+  const auto value = test::incompressible(2 * block_bytes + shift)
+                       .replace(shift, batch_record_bytes, forged, 0, batch_record_bytes);
+  log->append(std::nullopt, std::vector{make_entry(1, 1, value)});
   log.reset();
   auto path = log_directory + "/" + segment_file_name({1});
   auto bytes = fresh.contents(path);

@@ -3,6 +3,7 @@
 #include "actors/sim/core/simulated_disk.hpp"
 #include "storage/raft_log/raft_log.hpp"
 #include "storage/storage_error.hpp"
+#include "test/support/incompressible.hpp"
 
 #include <cstdint>
 #include <gtest/gtest.h>
@@ -19,13 +20,17 @@ inline entry make_entry(std::uint64_t index, std::uint64_t term, std::string pay
           .payload = blob{std::move(payload)}};
 }
 
-/// Entries [first, first + count), each with a payload that names its index and term.
+/// Entries [first, first + count), each with a payload that names its index and term. It is filled
+/// to `payload_bytes` with random bytes, and ends with `repeated_bytes` that compress to nothing.
 inline std::vector<entry> make_entries(std::uint64_t first, std::uint64_t count,
-                                       std::uint64_t term = 1, std::size_t payload_bytes = 20) {
+                                       std::uint64_t term = 1, std::size_t payload_bytes = 20,
+                                       std::size_t repeated_bytes = 0) {
   std::vector<entry> result;
   for (auto i = first; i < first + count; ++i) {
     auto payload = "entry " + std::to_string(i) + " of term " + std::to_string(term) + " ";
-    payload.resize(std::max(payload.size(), payload_bytes), 'x');
+    payload += test::incompressible(payload_bytes - std::min(payload.size(), payload_bytes),
+                                    (term << 32U) + i);
+    payload.append(repeated_bytes, 'x');
     result.push_back(make_entry(i, term, payload));
   }
   return result;

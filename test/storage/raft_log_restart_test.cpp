@@ -237,7 +237,7 @@ TEST_F(raft_log_restart, writes_zeros_behind_a_batch_and_restores_them) {
 }
 
 TEST_F(raft_log_restart, a_segment_names_its_format_and_the_version_that_wrote_it) {
-  EXPECT_EQ(disk.contents(path_of(1)).substr(0, 12), std::string("troupelg\1\0\0\0", 12));
+  EXPECT_EQ(disk.contents(path_of(1)).substr(0, 12), std::string("troupelg\2\0\0\0", 12));
   EXPECT_THAT(disk.contents(path_of(1)).substr(12, 16).c_str(),
               testing::MatchesRegex("[0-9]+\\.[0-9]+\\.[0-9]+"));
 }
