@@ -1,1 +1,1 @@
-troupe_library(troupe_peer ACTORS SOURCES *.cpp LINKS troupe_net)
+troupe_library(troupe_peer ACTORS SOURCES *.cpp LINKS troupe_compression troupe_net)

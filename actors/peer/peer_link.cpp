@@ -7,6 +7,7 @@
 #include "actors/runtime/log/log.hpp"
 #include "actors/scheduler/indexed_behavior.hpp"
 #include "actors/scheduler/opt_in.hpp"
+#include "messages/feature_level.hpp"
 
 #include <algorithm>
 #include <caf/actor_cast.hpp>
@@ -23,6 +24,10 @@ namespace troupe::peer {
 namespace {
 
 using link_pointer = peer_link_actor::stateful_pointer<link_state>;
+
+/// A peer that supports this level can read compressed messages.
+constexpr std::uint32_t compression_feature_level = 10;
+static_assert(compression_feature_level > minimum_feature_level);
 
 time_point now(link_pointer self) {
   return self->state.host->network.time->now();
@@ -48,7 +53,9 @@ void schedule_tick(link_pointer self) {
 void transmit(link_pointer self, const caf::message& content, std::size_t size_hint,
               bool defer = false) {
   auto& state = self->state;
-  auto bytes = encode_for_peer(*self->ctrl(), *state.remote, content, size_hint);
+  const bool compresses = state.peer_features.supported_level >= compression_feature_level;
+  auto bytes = encode_for_peer(*self->ctrl(), *state.remote, content, size_hint,
+                               compresses ? &state.compressor : nullptr);
   if (state.unsent.empty()) {
     state.unsent = std::move(bytes);
   } else {

@@ -8,6 +8,7 @@
 #include "actors/peer/peer_counters.hpp"
 #include "actors/peer/peer_socket.hpp"
 #include "actors/peer/wire.hpp"
+#include "storage/batch_compressor.hpp"
 
 #include <caf/actor.hpp>
 #include <caf/actor_control_block.hpp>
@@ -59,7 +60,7 @@ struct link_config {
   std::uint64_t seed = 0;
   /// While the link is not up. A link that is up sleeps until its next deadline.
   std::chrono::milliseconds tick{50};
-  /// On their way to the other end, above which messages are dropped.
+  /// Plain bytes on their way to the other end, above which messages are dropped.
   std::uint64_t max_unconfirmed_bytes = 0;
   std::shared_ptr<dialer> way;
   /// May be null.
@@ -91,6 +92,7 @@ struct link_state {
   std::shared_ptr<peer_socket> socket;
   /// Encoded messages that wait to share a write with the next one.
   std::vector<char> unsent;
+  storage::batch_compressor compressor;
   /// The session at the other end; null until CAF's handshake is over.
   caf::strong_actor_ptr remote;
   /// What this member announces; empty until the manager has sent it.

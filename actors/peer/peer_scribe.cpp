@@ -1,6 +1,7 @@
 #include "actors/peer/peer_scribe.hpp"
 
 #include "actors/peer/raft_codec.hpp"
+#include "actors/runtime/log/log.hpp"
 
 #include <caf/actor_registry.hpp>
 #include <caf/callback.hpp>
@@ -11,6 +12,7 @@
 #include <caf/make_counted.hpp>
 #include <caf/scoped_execution_unit.hpp>
 #include <caf/serializer.hpp>
+#include <optional>
 #include <utility>
 
 namespace troupe::peer {
@@ -87,8 +89,19 @@ public:
   /// Gets a header and its payload in turn. Without BASP workers the broker delivers a message
   /// before it returns, so `deliver_directly` overtakes none.
   bool consume(caf::execution_unit* context, const void* bytes, std::size_t size) override {
+    const std::string_view received{static_cast<const char*>(bytes), size};
     if (!std::exchange(expects_payload_, false) && !detached()) {
-      const auto header = raft_codec::decode_header({static_cast<const char*>(bytes), size});
+      if (const auto header = std::exchange(compressed_header_, std::nullopt)) {
+        deliver_compressed(*header, received, context);
+        configure_read(caf::io::receive_policy::exactly(caf::io::basp::header_size));
+        return true;
+      }
+      const auto header = raft_codec::decode_header(received);
+      if (header.flags == raft_codec::compressed_flag && header.payload_len > 0) {
+        compressed_header_ = header;
+        configure_read(caf::io::receive_policy::exactly(header.payload_len));
+        return true;
+      }
       if (deliver_directly(header, context))
         return true;
       expects_payload_ = header.payload_len > 0;
@@ -144,15 +157,36 @@ private:
         || payload.size() < header.payload_len || !wire_->admit(payload.size()))
       return false;
     auto content = raft_codec::decode(payload);
-    if (content.empty())
+    if (content.empty() || !deliver(header, std::move(content), context))
       return false;
+    socket_->skip(payload.size());
+    return true;
+  }
+
+  /// The limit of the wire holds for the plain size too. A malformed payload ends the connection.
+  void deliver_compressed(const caf::io::basp::header& header, std::string_view payload,
+                          caf::execution_unit* context) {
+    const auto plain = storage::batch_compressor::decompress(payload);
+    if (!wire_->admit(plain.size()))
+      return;
+    if (auto content = raft_codec::decode(plain); !content.empty()) {
+      deliver(header, std::move(content), context);
+      return;
+    }
+    log::warn("closed peer connection after a malformed compressed message",
+              {{"remote-addr", to_string(other_end_)}});
+    wire_->hang_up();
+  }
+
+  /// Returns false if the sender or the receiver is unknown.
+  bool deliver(const caf::io::basp::header& header, caf::message content,
+               caf::execution_unit* context) {
     auto& broker = static_cast<caf::io::basp_broker&>(*parent());
     auto sender =
       broker.proxies().get(broker.instance.tbl().lookup_direct(hdl()), header.source_actor);
     const auto receiver = broker.home_system().registry().get(header.dest_actor);
     if (!sender || !receiver)
       return false;
-    socket_->skip(payload.size());
     receiver->enqueue(std::move(sender), caf::make_message_id(), std::move(content), context);
     return true;
   }
@@ -164,6 +198,8 @@ private:
   std::shared_ptr<peer_scribe*> alive_ = std::make_shared<peer_scribe*>(this);
   bool launched_ = false;
   bool expects_payload_ = false;
+  /// Set while its payload is read. The broker sees neither.
+  std::optional<caf::io::basp::header> compressed_header_;
   peer_stream stream_;
 };
 
@@ -182,14 +218,15 @@ caf::io::scribe_ptr make_peer_scribe(default_multiplexer& multiplexer, connectio
 
 std::vector<char> encode_for_peer(const caf::actor_control_block& sender,
                                   const caf::actor_control_block& receiver,
-                                  const caf::message& content, std::size_t size_hint) {
+                                  const caf::message& content, std::size_t size_hint,
+                                  storage::batch_compressor* compressor) {
   namespace basp = caf::io::basp;
   constexpr std::size_t header_and_type_names = 256;
   const auto one_way = caf::make_message_id().integer_value();
   basp::header header{
     basp::message_type::direct_message, 0, 0, one_way, sender.id(), receiver.id()};
   std::vector<char> bytes;
-  if (raft_codec::encode(header, content, bytes))
+  if (raft_codec::encode(header, content, bytes, compressor))
     return bytes;
   const std::vector<caf::strong_actor_ptr> no_stages;
   auto payload = caf::make_callback(

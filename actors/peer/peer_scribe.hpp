@@ -3,6 +3,7 @@
 #include "actors/net/connection.hpp"
 #include "actors/peer/peer_socket.hpp"
 #include "actors/peer/wire.hpp"
+#include "storage/batch_compressor.hpp"
 
 #include <caf/actor_control_block.hpp>
 #include <caf/io/network/default_multiplexer.hpp>
@@ -24,9 +25,11 @@ caf::io::scribe_ptr make_peer_scribe(caf::io::network::default_multiplexer& mult
 
 /// Returns the bytes that CAF's broker would write for a one-way message to an actor at the other
 /// end of a connection. An earlier message of `sender` must have gone through the broker, which
-/// registers it for responses. `size_hint` is the approximate size of the content.
+/// registers it for responses. `size_hint` is the approximate size of the content. With a
+/// `compressor`, large appends and proposals may be compressed, which only a scribe can read.
 std::vector<char> encode_for_peer(const caf::actor_control_block& sender,
                                   const caf::actor_control_block& receiver,
-                                  const caf::message& content, std::size_t size_hint);
+                                  const caf::message& content, std::size_t size_hint,
+                                  storage::batch_compressor* compressor);
 
 } // namespace troupe::peer

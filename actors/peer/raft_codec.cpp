@@ -71,6 +71,7 @@ struct writer {
     } else if constexpr (std::is_same_v<T, blob>) {
       length(value.size());
       bytes(value.view());
+      ++blobs;
     } else if constexpr (std::ranges::range<T>) {
       length(value.size());
       for (auto& element : value)
@@ -82,6 +83,7 @@ struct writer {
 
   char* buffer = nullptr;
   std::size_t size = 0;
+  std::size_t blobs = 0;
 };
 
 /// A CAF inspector. After a failure the fields have arbitrary values.
@@ -129,9 +131,25 @@ struct reader {
   bool failed = false;
 };
 
+/// Compresses the payload of an encoded message, if that pays.
+void compress(caf::io::basp::header header, std::size_t entries,
+              storage::batch_compressor& compressor, std::vector<char>& message) {
+  const auto payload =
+    compressor.compress(std::string_view{message}.substr(caf::io::basp::header_size), entries);
+  if (payload.empty())
+    return;
+  header.flags = compressed_flag;
+  header.payload_len = static_cast<std::uint32_t>(payload.size());
+  writer sink{.buffer = message.data()};
+  sink(header);
+  sink.bytes(payload);
+  message.resize(sink.size);
+}
+
 } // namespace
 
-bool encode(caf::io::basp::header header, const caf::message& content, std::vector<char>& out) {
+bool encode(caf::io::basp::header header, const caf::message& content, std::vector<char>& out,
+            storage::batch_compressor* compressor) {
   const auto* type = content.size() == 1 ? content.type(0).second : nullptr;
   return type != nullptr && any_type([&]<class Message>(Message*) {
            if (*type != typeid(Message))
@@ -146,6 +164,8 @@ bool encode(caf::io::basp::header header, const caf::message& content, std::vect
            sink(header);
            sink.bytes(prefix_of<Message>);
            sink(message);
+           if (compressor != nullptr)
+             compress(header, sink.blobs, *compressor, out);
            return true;
          });
 }

@@ -4,16 +4,25 @@
 
 #pragma once
 
+#include "storage/batch_compressor.hpp"
+
 #include <caf/io/basp/header.hpp>
 #include <caf/message.hpp>
+#include <cstdint>
 #include <string_view>
 #include <vector>
 
 namespace troupe::peer::raft_codec {
 
+/// In a header's flags: the payload is compressed by a `batch_compressor`. CAF does not use the
+/// bit.
+inline constexpr std::uint8_t compressed_flag = 0x80;
+
 /// Writes `header`, with the right payload length, and the payload for `content` to the empty
-/// `out`. Returns false, and writes nothing, for any other type of message.
-bool encode(caf::io::basp::header header, const caf::message& content, std::vector<char>& out);
+/// `out`. Returns false, and writes nothing, for any other type of message. Without a
+/// `compressor`, the payload is plain.
+bool encode(caf::io::basp::header header, const caf::message& content, std::vector<char>& out,
+            storage::batch_compressor* compressor = nullptr);
 
 /// @pre `bytes` has the size of a header.
 caf::io::basp::header decode_header(std::string_view bytes);

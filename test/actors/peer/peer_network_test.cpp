@@ -1,8 +1,10 @@
 /// Whole peer networks in one process, over the loopback.
 
+#include "actors/peer/raft_codec.hpp"
 #include "test/actors/peer/certificates.hpp"
 #include "test/actors/peer/member_stand_in.hpp"
 #include "test/actors/peer/raw_client.hpp"
+#include "test/support/incompressible.hpp"
 
 #include <algorithm>
 #include <caf/binary_serializer.hpp>
@@ -11,16 +13,20 @@
 #include <gtest/gtest.h>
 #include <random>
 #include <sys/resource.h>
+#include <thread>
 
 namespace troupe::peer {
 namespace {
 
-using namespace std::chrono_literals;
+using namespace std::literals;
 
-append append_of(const member_stand_in& leader, std::size_t bytes = 0) {
+/// Its entry has `bytes` that are random, and `repeated_bytes` that compress to nothing.
+append append_of(const member_stand_in& leader, std::size_t bytes = 0,
+                 std::size_t repeated_bytes = 0) {
   append result{.term = {1}, .leader = leader.id()};
-  if (bytes > 0)
-    result.entries.push_back({.id = {{1}, {1}}, .payload = blob{std::string(bytes, 'x')}});
+  auto payload = test::incompressible(bytes).append(repeated_bytes, 'x');
+  if (!payload.empty())
+    result.entries.push_back({.id = {{1}, {1}}, .payload = blob{std::move(payload)}});
   return result;
 }
 
@@ -285,12 +291,58 @@ TEST(peer_network, a_message_above_the_limit_ends_the_connection_and_costs_no_me
   EXPECT_EQ(two.now().appends.size(), 1u);
 }
 
+TEST(peer_network, the_limit_holds_for_the_plain_size_of_a_compressed_message) {
+  member_stand_in one{1};
+  member_stand_in two{2, [](peer_config& config) { config.max_message_bytes = 100'000; }};
+  introduce({&one, &two});
+  ASSERT_TRUE(one.await_link({2}));
+  one.say({2}, append_of(one, 0, 110'000));
+  EXPECT_TRUE(one.await([](const heard& x) { return x.lost.contains({2}); }));
+  EXPECT_TRUE(two.now().appends.empty());
+}
+
+TEST(peer_network, compressed_messages_arrive_whole_and_in_order_among_plain_ones) {
+  member_stand_in one{1};
+  member_stand_in two{2};
+  introduce({&one, &two});
+  ASSERT_TRUE(one.await_link({2}));
+  constexpr std::size_t count = 60;
+  std::size_t total = 0;
+  for (std::size_t i = 0; i < count; ++i) {
+    auto rpc = i % 3 == 0 ? append_of(one, 100) : append_of(one, i * 1000, i * 3000);
+    rpc.read_round = i;
+    total += rpc.entries.front().payload.size();
+    one.say({2}, std::move(rpc));
+  }
+  ASSERT_TRUE(two.await(appends_from({1}, count)));
+  const auto arrived = two.now();
+  EXPECT_TRUE(std::ranges::is_sorted(arrived.appends, {}, &append::read_round));
+  EXPECT_EQ(arrived.append_bytes, total);
+  const auto& sent = one.counters()->of({2})->sent_bytes;
+  const auto deadline = std::chrono::steady_clock::now() + test::patience();
+  while (sent.value() < total / 4 && std::chrono::steady_clock::now() < deadline)
+    std::this_thread::sleep_for(10ms); // the link updates the counter at its next tick
+  EXPECT_GE(sent.value(), total / 4);
+  EXPECT_LT(sent.value(), total / 3);
+}
+
+TEST(peer_network, a_malformed_compressed_message_ends_the_connection) {
+  member_stand_in one{1, [](peer_config& config) { config.timing.greeting = 1h; }};
+  for (const auto& payload : {"x"s, "\xff\xff\xff\xff\x10x"s, "\x01\0\0\0\x10x"s}) {
+    auto message = frame(caf::io::basp::message_type::direct_message, payload, payload.size(), 1);
+    message[3] = static_cast<char>(raft_codec::compressed_flag);
+    const auto client = connect_to(one.port());
+    say(client, client_handshake() + message);
+    EXPECT_TRUE(is_closed(client));
+  }
+}
+
 // An entry that a member took has to reach the others, or no other one ever would.
 TEST(peer_network, the_largest_request_that_a_flag_allows_gets_through) {
   member_stand_in one{1}, two{2};
   introduce({&one, &two});
   ASSERT_TRUE(one.await_link({2}));
-  one.say({2}, append_of(one, std::size_t{128} << 20));
+  one.say({2}, append_of(one, 0, std::size_t{128} << 20));
   EXPECT_TRUE(two.await(appends_from({1}, 1), 60s));
   EXPECT_FALSE(one.now().lost.contains({2}));
 }

@@ -68,6 +68,28 @@ TEST_F(raft_codec_test, writes_and_reads_the_bytes_of_caf) {
   check(forward_read_reply{{1}, {2}, errc::no_leader, {3}});
 }
 
+TEST_F(raft_codec_test, compresses_the_payload_if_the_entries_are_large) {
+  storage::batch_compressor compressor;
+  const auto append_of = [](std::size_t entries, std::size_t bytes) {
+    return caf::make_message(
+      append{.entries = std::vector(entries, entry{.payload = blob{std::string(bytes, 'v')}})});
+  };
+  std::vector<char> bytes;
+  ASSERT_TRUE(encode(header, append_of(20, 300), bytes, &compressor));
+  EXPECT_EQ(bytes, encoded_by_caf(append_of(20, 300)));
+
+  bytes.clear();
+  ASSERT_TRUE(encode(header, append_of(2, 3000), bytes, &compressor));
+  const auto payload = std::string_view{bytes}.substr(basp::header_size);
+  auto expected = header;
+  expected.flags = 0x80;
+  expected.payload_len = payload.size();
+  EXPECT_TRUE(decode_header({bytes.data(), basp::header_size}) == expected);
+  const auto plain = encoded_by_caf(append_of(2, 3000));
+  EXPECT_EQ(storage::batch_compressor::decompress(payload),
+            std::string_view{plain}.substr(basp::header_size));
+}
+
 TEST_F(raft_codec_test, leaves_other_types_to_caf) {
   for (const auto& content : {caf::make_message(ping_v1{1}), caf::make_message(7),
                               caf::make_message(append{}, append{}), caf::message{}}) {
