@@ -55,8 +55,9 @@ def build():
     # Without the ceiling the old programs would report the commit of the enclosing repository.
     environment = {**os.environ, "GIT_CEILING_DIRECTORIES": str(HOME)}
     tree = source / "build" / "release"
-    # The tests need the release's formats and protocols, not its speed.
-    options = ["-DTROUPE_TESTS=OFF", "-DCMAKE_CXX_FLAGS=-O0 -w"]
+    # The tests need the release's formats and protocols, not its speed. With conda-forge's libstdc++ and without the
+    # macro, the timer thread of release 0.6 can spin for ever.
+    options = ["-DTROUPE_TESTS=OFF", "-DCMAKE_CXX_FLAGS=-O0 -w -D_GLIBCXX_USE_PTHREAD_COND_CLOCKWAIT=1"]
     subprocess.run(["cmake", "-S", source, "--preset", "release", *options], env=environment, check=True)
     jobs = ["--parallel", os.environ["JOBS"]] if os.environ.get("JOBS") else []  # test/run sizes it by the memory
     subprocess.run(["cmake", "--build", tree, *jobs, "--target", *PROGRAMS], env=environment, check=True)
