@@ -16,6 +16,8 @@ from server_process import Server, founding
 
 PROGRAM, TROUPECTL = (os.path.abspath(path) for path in sys.argv[1:3])
 del sys.argv[1:3]
+# With the tick advance, the first timeout can be as short as two heartbeats.
+NEVER_CAMPAIGNS = ["--election-timeout=50000", "--initial-election-tick-advance=false"]
 
 
 class Cluster(Running):
@@ -47,7 +49,7 @@ class Cluster(Running):
         self.assertEqual([member.wait_end() for member in members], [0, 0, 0])
 
     def test_a_leader_that_stops_hands_over_to_a_member_that_runs(self):
-        leader, *followers = members = founding(3, PROGRAM, self.directory, ["--election-timeout=50000"])
+        leader, *followers = members = founding(3, PROGRAM, self.directory, NEVER_CAMPAIGNS)
         leader.arguments.append("--election-timeout=3000")
         self.assertIs(self.start(members).leader(), leader)
         stopped, successor = sorted(followers, key=lambda each: int(self.id_of(each), 16))
@@ -61,7 +63,7 @@ class Cluster(Running):
     def test_a_closed_connection_to_the_leader_starts_an_election_before_the_timeout(self):
         leader, *followers = members = founding(3, PROGRAM, self.directory)
         for follower in followers:
-            follower.arguments.append("--election-timeout=50000")
+            follower.arguments += NEVER_CAMPAIGNS
         self.assertIs(self.start(members).leader(), leader)
         for follower in followers:
             etcdctl([follower], "put", "before", "v")
