@@ -87,7 +87,7 @@ class DamagedCluster(DamageCase):
         self.assertEqual(damaged.stop(), 0)
         flip_in(damaged, "state/*.blob", self.written["new1"])
         Cluster([damaged]).start()
-        self.put(self.members[0], "new1")
+        self.do(self.members[0], "KV/Put", API.PutRequest(key=b"new1", ignore_value=True))
         self.await_log(damaged, REPLACED)
         self.expect_intact(self.members)
 
@@ -96,7 +96,7 @@ class DamagedCluster(DamageCase):
         for member in self.members:
             flip_in(member, "state/*.blob", self.written["new1"])
         self.members.start()
-        self.call(self.members[0], "KV/DeleteRange", API.DeleteRangeRequest(key=b"new1"), timeout=2)
+        self.call(self.members[0], "KV/Put", API.PutRequest(key=b"new1", ignore_value=True), timeout=2)
         for member in self.members:
             self.await_log(member, "trying this member's own again")
         self.assertLess(sum(logged(member).count("became leader") for member in self.members), 12)

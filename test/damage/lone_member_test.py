@@ -51,7 +51,7 @@ class LoneMember(DamageCase):
         del self.written["new3"]
         self.assertTrue(self.content_of(snapshot) == self.written)
 
-    def test_refuses_writes_to_a_damaged_key_and_no_later_member_applies_them(self):
+    def test_refuses_writes_that_need_a_damaged_value_and_no_later_member_applies_them(self):
         self.members = self.found(1, name="young")
         [member] = self.members
         self.written = {}
@@ -60,9 +60,10 @@ class LoneMember(DamageCase):
         self.assertEqual(member.stop(), 0)
         blob = flip_in(member, "state/*.blob", self.written["damaged"])
         self.members.start()
-        put = API.PutRequest(key=b"damaged", value=b"refused")
+        put = API.PutRequest(key=b"damaged", value=b"refused", prev_kv=True)
+        delete = API.DeleteRangeRequest(key=b"a", range_end=b"z", prev_kv=True)
         both = [API.RequestOp(request_put=each) for each in (API.PutRequest(key=b"other"), put)]
-        for method, request in ("KV/Put", put), ("KV/DeleteRange", API.DeleteRangeRequest(key=b"a", range_end=b"z")):
+        for method, request in ("KV/Put", put), ("KV/DeleteRange", delete):
             self.assertIn("nothing was written", self.call(member, method, request).text)
             self.put(member, "later")
         self.assertNotIn("restarting", logged(member))
@@ -79,6 +80,18 @@ class LoneMember(DamageCase):
         learner.wait_ready()
         Cluster([member, learner]).settle()
         self.assertTrue(all(self.read(learner, key, PATIENCE_SECONDS, serializable=True) for key in self.written))
+
+    def test_overwrites_and_deletes_damaged_values(self):
+        for key in "overwritten", "deleted":
+            self.put(self.member, key)
+        self.stop()
+        for key in "overwritten", "deleted":
+            flip_in(self.member, "state/*.blob", self.written[key])
+        self.members.start()
+        self.put(self.member, "overwritten")
+        self.assertTrue(self.call(self.member, "KV/DeleteRange", API.DeleteRangeRequest(key=b"deleted")).ok)
+        self.written["deleted"] = None
+        self.expect_all_keys(self.members)
 
     def test_a_physical_compaction_reports_a_damaged_table(self):
         for _ in range(3):
