@@ -3,15 +3,12 @@
 #include <cstddef>
 #include <cstdint>
 #include <filesystem>
+#include <rocksdb/db.h>
 #include <rocksdb/metadata.h>
 #include <string>
 #include <vector>
 
 // See "Blob files" in storage/format.md.
-
-namespace rocksdb {
-class ColumnFamilyHandle;
-} // namespace rocksdb
 
 namespace troupe::storage {
 

@@ -5,11 +5,8 @@
 #include <atomic>
 #include <cstdint>
 #include <optional>
+#include <rocksdb/write_batch.h>
 #include <string>
-
-namespace rocksdb {
-class WriteBatch;
-} // namespace rocksdb
 
 namespace troupe::storage {
 

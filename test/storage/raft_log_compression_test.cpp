@@ -38,6 +38,7 @@ TEST_F(raft_log_compression, compresses_the_groups_of_a_batch_together) {
   for (std::uint64_t index = 1; index <= 10; ++index)
     entries.push_back(make_entry(index, 1, value));
   std::vector<log_group> groups;
+  groups.reserve(entries.size());
   for (const auto& each : entries)
     groups.push_back({std::nullopt, {&each, 1}});
   log->append(groups);
@@ -138,9 +139,9 @@ TEST_F(raft_log_compression, a_record_with_false_fields_decodes_to_nothing) {
   // The preceding index and the plain size. The record is a view, so no checksum is in the way.
   for (auto at = record_header_bytes + 8; at < compressed_record_bytes + 4; ++at) {
     for (const char mask : {'\x01', '\xff'}) {
-      bytes[at] ^= mask;
+      bytes[at] = static_cast<char>(bytes[at] ^ mask);
       EXPECT_THAT(decompress_entries(record, stamp), testing::IsEmpty()) << at;
-      bytes[at] ^= mask;
+      bytes[at] = static_cast<char>(bytes[at] ^ mask);
     }
   }
   record.id.index = {UINT64_MAX};

@@ -56,18 +56,23 @@ class ValueReads(StorageCase):
         self.assertEqual(len(streamed.range_response.kvs), KEYS)
 
     def test_comparisons_of_revisions(self):
-        def compare(caller, **keys):
+        def compare(caller, writes, **keys):
             return caller.call("KV/Txn", compare=[{"target": "MOD", "result": "GREATER", "mod_revision": 0, **keys}],
                                success=writes).succeeded
 
-        for writes in [], [{"request_put": {"key": b"other"}}]:
-            self.assertTrue(self.cheaply(lambda caller: compare(caller, **ALL)))
-            self.assertTrue(self.cheaply(lambda caller: all(compare(caller, key=key_of(n)) for n in range(KEYS))))
+        def check(writes):
+            self.assertTrue(self.cheaply(lambda caller: compare(caller, writes, **ALL)))
+            each = self.cheaply(lambda caller: [compare(caller, writes, key=key_of(n)) for n in range(KEYS)])
+            self.assertTrue(all(each))
+
+        check([])
+        check([{"request_put": {"key": b"other"}}])
 
     def test_sizes_quotas_and_the_hash(self):
         def measure_quota(caller):
             caller.call("Keys/SetQuota", quota={"prefix": b"key/", "max_keys": 2 * KEYS})
-            return wait_until(lambda: [each.keys for each in caller.call("Keys/ListQuotas").folders if each.keys], "a scan")
+            return wait_until(lambda: [each.keys for each in caller.call("Keys/ListQuotas").folders if each.keys],
+                              "the quota's scan")
 
         live_bytes = KEYS * (len(key_of(0)) + VALUE_BYTES)
         self.assertEqual(self.cheaply(lambda caller: caller.call("Keys/Usage")).total.live_bytes, live_bytes)

@@ -1,13 +1,12 @@
 #include "apps/troupe-bench/load/object_text.hpp"
 
+#include <algorithm>
 #include <gtest/gtest.h>
 #include <lz4.h>
-#include <zstd.h>
-
-#include <algorithm>
 #include <map>
 #include <memory>
 #include <utility>
+#include <zstd.h>
 
 namespace troupe::bench {
 namespace {
@@ -22,7 +21,7 @@ struct ratios {
 /// Adds up the sizes of values that are compressed one at a time.
 class compression_meter {
 public:
-  void add(std::string_view value, std::string_view dictionary = "") {
+  void add(const std::string& value, const std::string& dictionary = "") {
     std::string packed(2 * value.size(), '\0');
     raw_ += static_cast<double>(value.size());
     LZ4_loadDict(lz4_.get(), dictionary.data(), static_cast<int>(dictionary.size()));
