@@ -9,16 +9,11 @@
 
 namespace troupe::storage {
 
-namespace {
-
-/// The key of a version in `blobs` or `values`. Valid until the thread's next call.
-rocksdb::Slice value_key(std::string_view key, std::uint64_t revision) {
+rocksdb::Slice rocksdb_database::value_key(std::string_view key, std::uint64_t revision) {
   static thread_local std::string buffer;
   const boost::endian::big_uint64_buf_t suffix{revision};
   return buffer.assign(key).append(reinterpret_cast<const char*>(suffix.data()), sizeof suffix);
 }
-
-} // namespace
 
 std::vector<rocksdb::ColumnFamilyHandle*> rocksdb_database::version_families() const {
   std::vector result{handle(family::data)};

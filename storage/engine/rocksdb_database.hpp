@@ -124,6 +124,9 @@ struct rocksdb_database {
   /// `data`, and then `blobs` and `values` if they exist.
   std::vector<rocksdb::ColumnFamilyHandle*> version_families() const;
 
+  /// The key of a version in `blobs` or `values`. Valid until the thread's next call.
+  static rocksdb::Slice value_key(std::string_view key, std::uint64_t revision);
+
   /// Adds a whole version to a batch. @pre no lock of the gate is held.
   void put_value(rocksdb::WriteBatch& changes, value_place place, std::string_view key,
                  std::uint64_t revision, std::string_view version);

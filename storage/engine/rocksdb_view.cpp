@@ -4,6 +4,7 @@
 #include "storage/engine/read_error.hpp"
 #include "storage/engine/rocksdb_database.hpp"
 #include "storage/engine/rocksdb_options.hpp"
+#include "storage/engine/rocksdb_value_reader.hpp"
 
 #include <algorithm>
 
@@ -44,20 +45,19 @@ std::optional<value_reference> rocksdb_view::reference_in(std::string_view recor
   return heads_ ? value_reference::decode(record) : std::nullopt;
 }
 
-/// Returns false if the version is gone because the floor has passed `at`. Versions never change,
-/// and a migration may copy one after a snapshot was taken, so this ignores the snapshot.
-bool rocksdb_view::load(std::string_view key, const value_reference& reference, std::int64_t at,
-                        bool fill_cache, rocksdb::PinnableSlice& version) const {
-  rocksdb::ReadOptions options;
-  // Without the cache, a scan would decompress a block again for each version in it.
-  options.fill_cache = fill_cache || reference.place == value_place::block;
-  version.Reset();
-  auto status = db_.get_value(options, reference.place, key, reference.revision, version);
+/// Replaces such a reference by its version. Returns false if that is gone, because the floor has
+/// passed `at`.
+bool rocksdb_view::resolve(rocksdb_value_reader& values, std::string_view key, std::int64_t at,
+                           std::string_view& record) const {
+  const auto reference = reference_in(record);
+  if (!reference)
+    return true;
+  auto status = values.read(key, *reference, record);
   if (status.IsNotFound() && at < db_.floor)
     return false;
-  if (status.IsNotFound() || (status.ok() && !reference.matches(text(version))))
+  if (status.IsNotFound() || (status.ok() && !reference->matches(record)))
     status = rocksdb::Status::Corruption("the value written at revision "
-                                         + std::to_string(reference.revision)
+                                         + std::to_string(reference->revision)
                                          + " is missing or differs from its hash");
   check(status, db_, "read", family::data);
   return true;
@@ -86,13 +86,12 @@ read_view::found rocksdb_view::get_version(std::string_view key, std::int64_t at
   if (status.IsNotFound())
     return found::no;
   check(status, db_, "read", family::data);
-  if (const auto reference = reference_in(value)) {
-    rocksdb::PinnableSlice version{&value};
-    if (!load(key, *reference, at, true, version))
-      return found::below_floor;
-    if (version.IsPinned())
-      value = text(version);
-  }
+  rocksdb_value_reader values{db_, true};
+  std::string_view record = value;
+  if (!resolve(values, key, at, record))
+    return found::below_floor;
+  if (record.data() != value.data())
+    value = record;
   return found::yes;
 }
 
@@ -176,13 +175,12 @@ read_view::found rocksdb_view::visit_at(std::string_view begin, std::optional<st
   auto options = read_options();
   options.timestamp = &version;
   options.fill_cache = fill_cache;
-  rocksdb::PinnableSlice loaded;
+  rocksdb_value_reader values{db_, fill_cache};
   bool is_removed = false;
   const auto result =
     scan(options, family::data, begin, end, at, [&](std::string_view key, std::string_view record) {
-      const auto reference = reference_in(record);
-      is_removed = reference && !load(key, *reference, at, fill_cache, loaded);
-      return !is_removed && show(key, reference ? text(loaded) : record);
+      is_removed = !resolve(values, key, at, record);
+      return !is_removed && show(key, record);
     });
   return is_removed ? found::below_floor : result;
 }
@@ -206,7 +204,7 @@ read_view::found rocksdb_view::visit_known(std::span<const std::string_view> key
       check(entry->status(), db_, "scan", family::data);
     return entry->Valid() && text(entry->key()) == key;
   };
-  rocksdb::PinnableSlice loaded;
+  rocksdb_value_reader values{db_, fill_cache, keys.size()};
   std::size_t seeks_left = 1;
   std::size_t backoff = 0;
   for (const auto key : keys) {
@@ -220,10 +218,10 @@ read_view::found rocksdb_view::visit_known(std::span<const std::string_view> key
       if (!is_at(key))
         return found::no;
     }
-    const auto reference = reference_in(text(entry->value()));
-    if (reference && !load(key, *reference, at, fill_cache, loaded))
+    auto record = text(entry->value());
+    if (!resolve(values, key, at, record))
       return found::below_floor;
-    if (!show(key, text(reference ? loaded : entry->value())))
+    if (!show(key, record))
       break;
   }
   return found::yes;
@@ -240,7 +238,7 @@ void rocksdb_view::visit_all_versions(std::string_view begin, std::optional<std:
   options.timestamp = &to;
   options.fill_cache = fill_cache;
   std::string previous;
-  rocksdb::PinnableSlice loaded;
+  rocksdb_value_reader values{db_, fill_cache};
   scan(options, family::data, begin, end, INT64_MAX,
        [&](std::string_view internal, std::string_view value) {
          // With a range of timestamps RocksDB returns internal keys: the user key, the timestamp,
@@ -259,10 +257,8 @@ void rocksdb_view::visit_all_versions(std::string_view begin, std::optional<std:
          const auto at = static_cast<std::int64_t>(stamp / db_.per_revision);
          if (type != 1 && type != 17)
            return visitor(key, at, std::nullopt);
-         const auto reference = reference_in(value);
          // A value that the floor hides may be removed before its reference.
-         return (reference && !load(key, *reference, at - 1, fill_cache, loaded))
-                || visitor(key, at, reference ? text(loaded) : value);
+         return !resolve(values, key, at - 1, value) || visitor(key, at, value);
        });
 }
 

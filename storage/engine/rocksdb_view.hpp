@@ -13,6 +13,7 @@
 namespace troupe::storage {
 
 struct rocksdb_database;
+class rocksdb_value_reader;
 
 /// Reads what is in the database now, or a snapshot of it.
 class rocksdb_view final : public read_view {
@@ -57,8 +58,8 @@ private:
   rocksdb::Status get_blob(const rocksdb::ReadOptions& options, std::string_view key,
                            const rocksdb::Slice& written_at, std::string& value) const;
   std::optional<value_reference> reference_in(std::string_view record) const;
-  bool load(std::string_view key, const value_reference& reference, std::int64_t at,
-            bool fill_cache, rocksdb::PinnableSlice& version) const;
+  bool resolve(rocksdb_value_reader& values, std::string_view key, std::int64_t at,
+               std::string_view& record) const;
   found visit_at(std::string_view begin, std::optional<std::string_view> end, std::int64_t at,
                  bool fill_cache, const shower& show) const;
   found scan(rocksdb::ReadOptions options, family where, std::string_view begin,

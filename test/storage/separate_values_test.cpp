@@ -134,6 +134,18 @@ TEST_F(separate_values, similar_values_are_compressed_together) {
   EXPECT_EQ(unreadable_keys(), 0);
 }
 
+TEST_F(separate_values, a_scan_finds_each_version_however_much_history_lies_between) {
+  fill();
+  std::map<std::int64_t, std::uint64_t> hashes;
+  for (const int versions : {1, 3, 20}) {
+    for (int i = 0; i < keys * versions / 4; ++i)
+      put(key_of(i / versions * 4), similar_value(i, 600));
+    hashes[kv->revision()] = kv->digest().keys;
+  }
+  for (const auto& [at, hash] : hashes)
+    EXPECT_EQ(hash_at(disk->latest(), at), hash) << at;
+}
+
 TEST_F(separate_values, a_defragmentation_removes_each_obsolete_value_and_no_other) {
   for (const auto* key : {"deleted", "shrunk", "updated", "updated later", "deleted later"})
     put(key, similar_value(1, value_bytes));
