@@ -39,34 +39,39 @@ void garbage_map::clear(std::int64_t floor) {
 // The sorted samples are divided into equal groups, and dense neighbours form one range.
 std::vector<garbage_map::range> garbage_map::take_dense(std::int64_t floor,
                                                         const size_estimator& stored_bytes) {
-  // A rewrite takes whole files, so it must free about as much as one holds.
   constexpr std::size_t min_group_samples = (std::uint64_t{32} << 20) / sample_bytes;
   constexpr std::size_t max_groups = 32;
+  // Any rewrite takes all of L0 and of the level below, which can hold four times this much.
+  constexpr std::uint64_t min_range_bytes = std::uint64_t{256} << 20;
   release(floor);
-  const auto groups = std::min(below_floor_.size() / min_group_samples, max_groups);
-  if (groups == 0)
-    return {};
   std::ranges::sort(below_floor_);
+  const std::span samples{below_floor_};
+  const auto range_of = [&](std::size_t first, std::size_t end) -> range {
+    // In `values`, a revision follows the key.
+    const auto& last = samples[end - 1];
+    return {samples[first], last + (last.size() < max_sample_key_bytes ? '\x01' : '\xff'),
+            (end - first) * sample_bytes};
+  };
   std::vector<range> dense;
   std::vector<std::string> kept;
-  std::span rest{below_floor_};
-  bool follows_dense = false;
-  for (auto left = groups; left > 0; --left) {
-    const auto group = rest.first(rest.size() / left);
-    rest = rest.subspan(group.size());
-    // In `values`, a revision follows the key.
-    auto end = group.back() + (group.back().size() < max_sample_key_bytes ? '\x01' : '\xff');
-    const auto bytes = group.size() * sample_bytes;
-    const auto& begin = follows_dense ? std::min(dense.back().end, group.front()) : group.front();
-    const bool is_dense = stored_bytes(begin, end) <= bytes * max_rewrite_ratio;
-    if (!is_dense)
-      kept.append_range(group);
-    else if (follows_dense)
-      dense.back() = {dense.back().begin, std::move(end), dense.back().garbage_bytes + bytes};
-    else
-      dense.push_back({group.front(), std::move(end), bytes});
-    follows_dense = is_dense;
+  std::size_t run_begin = 0;
+  // Ends the run of dense groups at `run_end`, and keeps the samples from there up to `next`.
+  const auto end_run = [&](std::size_t run_end, std::size_t next) {
+    if ((run_end - run_begin) * sample_bytes >= min_range_bytes)
+      dense.push_back(range_of(std::exchange(run_begin, run_end), run_end));
+    kept.append_range(samples.subspan(run_begin, next - run_begin));
+    run_begin = next;
+  };
+  const auto groups = std::min(samples.size() / min_group_samples, max_groups);
+  for (std::size_t group = 0; group < groups; ++group) {
+    const auto first = samples.size() * group / groups;
+    const auto end = samples.size() * (group + 1) / groups;
+    // Within a run, the keys since the previous group are rewritten too.
+    const auto keys = range_of(first > run_begin ? first - 1 : first, end);
+    if (stored_bytes(keys.begin, keys.end) > keys.garbage_bytes * max_rewrite_ratio)
+      end_run(first, end);
   }
+  end_run(samples.size(), samples.size());
   below_floor_ = std::move(kept);
   return dense;
 }

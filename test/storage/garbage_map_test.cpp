@@ -36,7 +36,7 @@ struct garbage_map_test : testing::Test {
 };
 
 TEST_F(garbage_map_test, finds_two_alternating_prefixes_and_skips_the_keys_between_them) {
-  overwrite("cx", 200 * mib);
+  overwrite("cx", 400 * mib);
   EXPECT_EQ(take(revision), "ccxx");
   EXPECT_EQ(take(revision), "");
 }
@@ -48,10 +48,17 @@ TEST_F(garbage_map_test, keeps_sparse_garbage_until_its_range_is_dense) {
   EXPECT_EQ(take(revision), "ah");
 }
 
-TEST_F(garbage_map_test, counts_only_what_is_obsolete_at_the_floor) {
+TEST_F(garbage_map_test, keeps_a_dense_range_until_it_is_worth_a_rewrite) {
+  overwrite("a", 200 * mib);
+  EXPECT_EQ(take(revision), "");
   overwrite("a", 100 * mib);
+  EXPECT_EQ(take(revision), "aa");
+}
+
+TEST_F(garbage_map_test, counts_only_what_is_obsolete_at_the_floor) {
+  overwrite("a", 300 * mib);
   const auto floor = revision;
-  overwrite("m", 100 * mib);
+  overwrite("m", 300 * mib);
   garbage.clear(floor);
   EXPECT_EQ(take(floor), "");
   EXPECT_EQ(take(revision), "mm");

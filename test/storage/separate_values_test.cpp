@@ -172,7 +172,7 @@ TEST_F(separate_values, a_compaction_rewrites_only_the_range_with_the_garbage) {
     put(key_of(i), similar_value(i, 60'000));
   kv->defragment();
   const auto at_rest = tables_of("values");
-  for (int i = 0; i < 1000; ++i)
+  for (int i = 0; i < 5000; ++i)
     put("lease" + std::to_string(i % 10), similar_value(i, 60'000));
   compact(kv->revision());
   const auto after = tables_of("values");
