@@ -1,10 +1,12 @@
 """Runs one row of compare_etcd against one server program."""
 
+import concurrent.futures
 import contextlib
 import json
 import shlex
 import statistics
 import subprocess
+import threading
 import time
 from collections.abc import Callable, Iterator
 
@@ -98,8 +100,27 @@ def run_floor(program: str, members: int, parent: str | None, seconds: float) ->
     return json.loads(done.stdout)
 
 
-def run_row(row: Row, server: str, load: str, directory: str | None, seconds: float) -> Sample:
-    """Measures the row on a new cluster. Costs are sums over the members."""
+def run_together(row: Row, servers: list[str], load: str, directory: str | None, seconds: float) -> list[Sample]:
+    """Measures the row on all servers at once, so that a change of the machine's speed affects each alike."""
+    start = threading.Barrier(len(servers))
+
+    def run(server: str) -> Sample | None:
+        try:
+            return run_row(row, server, load, directory, seconds, start.wait)
+        except threading.BrokenBarrierError:
+            return None  # another thread raises the cause
+        except BaseException:
+            start.abort()
+            raise
+
+    with concurrent.futures.ThreadPoolExecutor() as threads:
+        return [sample for sample in threads.map(run, servers) if sample]
+
+
+def run_row(
+    row: Row, server: str, load: str, directory: str | None, seconds: float, at_start: Callable[[], object] = tuple
+) -> Sample:
+    """Measures the row on a new cluster. Costs are sums over the members. `at_start` precedes the measured phase."""
     with contextlib.ExitStack() as stack:
         flags: tuple[str, ...] = ()
         ca = None
@@ -114,6 +135,8 @@ def run_row(row: Row, server: str, load: str, directory: str | None, seconds: fl
             if row.long or (row.aged and not snapshots):
                 for member in members:
                     wait_for_compactions(member, min(seconds, 2))
+            if not snapshots:
+                at_start()
             snapshots.append([usage_of(member.pid) for member in members])
 
         run_steps(load, row.prepare, target)
@@ -126,8 +149,8 @@ def run_row(row: Row, server: str, load: str, directory: str | None, seconds: fl
             calls = Calls(row.api_server.seconds, None, *percentiles(latencies))
         else:
             time.sleep(seconds / 2)  # lets the work that follows the start and the warm-up finish
-            begin = time.monotonic()
             snapshot()
+            begin = time.monotonic()
             time.sleep(2 * seconds)
             snapshot()
             calls = Calls(time.monotonic() - begin)

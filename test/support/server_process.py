@@ -27,6 +27,7 @@ import signal
 import socket
 import subprocess
 import sys
+import threading
 import time
 import urllib.request
 
@@ -72,7 +73,7 @@ def ports():
         yield from range(block, block + 100)
 
 
-PORTS = ports()
+PORTS = threading.serialize_iterator(ports())
 
 
 def served_by(binary, directory, arguments=()):
