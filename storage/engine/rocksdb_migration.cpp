@@ -90,8 +90,11 @@ void rocksdb_migration::check_free_space() const {
   const auto old = blob_listing::of(db_, data);
   const auto left = static_cast<std::uint64_t>(static_cast<double>(old.bytes - old.garbage_bytes)
                                                * (1 - db_.share_of(data, {}, *next_)));
-  const auto needed = left + old.table_bytes + reserve_bytes;
-  if (std::error_code unknown; std::filesystem::space(db_.directory, unknown).available < needed)
+  std::error_code unknown;
+  const auto disk = std::filesystem::space(db_.directory, unknown);
+  const auto needed =
+    left + old.table_bytes + std::min<std::uint64_t>(reserve_bytes, disk.capacity / 4);
+  if (disk.available < needed)
     throw storage_error{errc::disk_full, "it needs " + std::to_string(needed) + " free bytes in "
                                            + db_.directory.string()};
 }

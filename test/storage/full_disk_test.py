@@ -15,7 +15,7 @@ import namespaces
 if __name__ == "__main__":
     namespaces.enter()
 
-from storage_case import API, ServerFailed, StorageCase, key_of, main, value_of
+from storage_case import API, ServerFailed, StorageCase, key_of, log_lines, main, value_of, wait_until
 
 PAGE = 4096
 DISK_BYTES = 48 << 20
@@ -67,6 +67,22 @@ class FullDisk(StorageCase):
             break
         os.truncate(self.filler, 0)
         return self.start(self.server)
+
+    def test_the_migration_of_an_old_store_waits_for_room(self):
+        fixture = pathlib.Path(__file__).resolve().parents[1] / "upgrade/fixtures/blobs.tar.xz"
+        subprocess.run(["tar", "--no-same-owner", "-xJf", fixture, "-C", self.disk], check=True)
+        self.leave_free(DISK_BYTES // 5 // PAGE)
+        client = self.start(self.server)
+        before = self.call(client, "Maintenance/HashKV", API.HashKVRequest(), API.HashKVResponse).hash
+        wait_until(lambda: "postponed the migration" in self.server.log_tail(), self.server.log_tail)
+        self.assertIn(f"free bytes in {self.server.data_dir}", self.server.log_tail())
+        self.assertEqual(self.server.metric("troupe_store_migration_remaining_ratio"), 1)
+        self.stop(self.server)
+        os.truncate(self.filler, 0)
+        client = self.start(self.server)
+        wait_until(lambda: log_lines(self.server, "migrated the store to format 5"), self.server.log_tail)
+        self.assertEqual(self.server.metric("troupe_store_migration_remaining_ratio"), 0)
+        self.assertEqual(self.call(client, "Maintenance/HashKV", API.HashKVRequest(), API.HashKVResponse).hash, before)
 
     def fill(self, client, count):
         for n in range(count):

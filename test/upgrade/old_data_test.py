@@ -117,6 +117,16 @@ class OldData(unittest.TestCase):
         self.unpack("blobs")
         self.check()
 
+    def await_migration(self, server):
+        wait_until(lambda: "migrated the store" in server.log_path.read_text(), server.log_tail)
+        wait_until(lambda: not any(pathlib.Path(server.data_dir).glob("state/*.blob")), "the old blob files to be deleted")
+
+    def test_serves_the_same_after_its_migration(self):
+        self.unpack("blobs")
+        with self.server:
+            self.await_migration(self.server)
+        self.check()
+
     def test_restores_a_backup(self):
         self.unpack("backup")
         restore(PROGRAMS.troupectl, self.server.directory / "backup.db", self.server, "--as-is")
@@ -150,9 +160,11 @@ class OldData(unittest.TestCase):
                     stale.start()
                     await_witness([stale], "held_by_peer")
                     stale.kill()
-                    for _ in range(2):
+                    for is_second_start in False, True:
                         with Cluster([holder, stale]) as members:
                             await_witness(members, "ready")
+                            if is_second_start:
+                                self.await_migration(holder)
                             self.check_release(holder, "killed")
                             with Connection(API, stale, "root") as store:
                                 self.assertEqual(read_contents(store)["hashes"], self.expected["killed"]["hashes"])
