@@ -75,22 +75,18 @@ void count_on(keeper_pointer self) try {
 /// Logs each tenth of the progress.
 void migrate_slice(keeper_pointer self) try {
   auto& host = *self->state.host;
-  auto& gauge = host.meter->maintenance.migration_left_percent;
   const auto begin = host.time->now();
   const auto done = host.engine.migrate();
-  const auto percent = done ? static_cast<std::int64_t>(*done * 100) : 100;
-  if (const auto before = 100 - gauge.value(); percent / 10 != before / 10)
+  const auto percent = done ? static_cast<int>(*done * 100) : 100;
+  if (percent / 10 != std::exchange(host.migrated_percent, percent) / 10)
     log::info(done ? "migrating the store to format 5" : "migrated the store to format 5",
               {{"percent", percent}, {"current-db-size", host.engine.sizes().total()}});
-  gauge.set(100 - percent);
   host.migrating = done.has_value();
   if (host.migrating)
     continue_after_pause(self, begin, continue_migration{});
 } catch (const storage::storage_error& failure) {
   if (failure.code() != errc::disk_full && failure.code() != errc::data_damaged)
     throw;
-  auto& gauge = self->state.host->meter->maintenance.migration_left_percent;
-  gauge.set(gauge.value() > 0 ? gauge.value() : 100);
   log::warn(
     "postponed the migration of the store to format 5 for a minute; the member keeps serving",
     {{"error", failure.what()}});

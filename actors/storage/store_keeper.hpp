@@ -112,6 +112,8 @@ struct store_keeper_host {
   bool counting = false;
   /// The same for the migration.
   bool migrating = false;
+  /// The progress that was last reported.
+  int migrated_percent = 100;
   measure_quotas measuring;
   service::answer_router edges;
   metrics::meter meter;

@@ -419,10 +419,9 @@ engine_sizes rocksdb_engine::sizes() const {
                     : value_of(handle, rocksdb::DB::Properties::kEstimateLiveDataSize);
   }
   // A migration's copies do not count, so that it cannot exhaust the quota.
+  const auto copied_bytes = migration_ ? migration_->copied_bytes() : 0;
   auto& data_bytes = sizes.on_disk_by_family[index(family::data)];
-  data_bytes +=
-    separate_bytes
-    - std::min({separate_bytes, data_bytes, migration_ ? migration_->copied_bytes() : 0});
+  data_bytes += separate_bytes - std::min({separate_bytes, data_bytes, copied_bytes});
   sizes.on_disk = std::ranges::fold_left(sizes.on_disk_by_family, std::uint64_t{0}, std::plus{});
   sizes.live = std::min(sizes.on_disk, sizes.live);
   // RocksDB counts the Bloom filter and whole arena blocks, 1.6 MB after the first write, which
@@ -430,6 +429,8 @@ engine_sizes rocksdb_engine::sizes() const {
   constexpr std::uint64_t empty_memtable_bytes = 2048;
   sizes.unflushed = std::min(sum(rocksdb::DB::Properties::kCurSizeAllMemTables),
                              empty_memtable_bytes + db_->written_bytes);
+  // One byte stays, so that the periodic flush saves the migration's progress.
+  sizes.unflushed -= std::min(std::max<std::uint64_t>(sizes.unflushed, 1) - 1, copied_bytes);
   db_->db->GetIntProperty(db_->handle(family::data), rocksdb::DB::Properties::kEstimateNumKeys,
                           &sizes.versions);
   return sizes;
@@ -456,6 +457,8 @@ rocksdb_statistics rocksdb_engine::statistics() const {
   result.stall_time += db_->throttle->slept();
   // The write buffer manager charges the memtables to the cache.
   result.memory_bytes = db_->cache->GetUsage();
+  if (migration_ && db_->separates_values)
+    result.migration_left = 1 - migration_->progress();
   return result;
 }
 

@@ -64,6 +64,8 @@ struct rocksdb_statistics {
   std::chrono::microseconds stall_time{0};
   /// Block cache and memtables together.
   std::uint64_t memory_bytes = 0;
+  /// The share of `engine::migrate` that is left.
+  double migration_left = 0;
 };
 
 /// The engine on RocksDB, without its write-ahead log: `data` uses user-defined timestamps.

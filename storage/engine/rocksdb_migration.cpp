@@ -31,13 +31,16 @@ rocksdb_migration::rocksdb_migration(rocksdb_database& database, const read_view
   std::uint64_t copied = 0;
   next_ = take_varint(rest, copied) ? std::optional{std::string{rest}} : std::nullopt;
   copied_bytes_ = copied;
+  progress_ = next_ ? 0 : 1;
 }
 
 std::optional<double> rocksdb_migration::step() {
   constexpr std::size_t slice_work = std::size_t{4} << 20;
   constexpr std::size_t work_per_version = 512;
-  if (!next_ || !db_.separates_values || db_.cancel_compactions)
+  if (!next_ || !db_.separates_values)
     return std::nullopt;
+  if (db_.cancel_compactions)
+    return progress_;
   rocksdb::WriteBatch changes;
   std::uint64_t copied = copied_bytes_;
   std::optional<std::string> rest;
@@ -75,11 +78,13 @@ std::optional<double> rocksdb_migration::step() {
     if (!db_.cancel_compactions)
       save(changes, "", 0);
   }
-  if (!next_)
+  if (!next_) {
+    progress_ = 1;
     return std::nullopt;
+  }
   // The rewrite and the last scan count as the last tenth.
   const auto scanned = next_->empty() ? 1 : db_.share_of(db_.handle(family::data), {}, *next_);
-  return progress_ = std::max(progress_, 0.9 * scanned);
+  return progress_ = std::max(progress_.load(), 0.9 * scanned);
 }
 
 /// Old files are freed only at the end, and random values do not shrink. So there must be room for

@@ -27,6 +27,11 @@ public:
     return copied_bytes_;
   }
 
+  /// From 0 to 1, which means complete. Thread-safe.
+  double progress() const {
+    return progress_;
+  }
+
 private:
   void check_free_space() const;
   void replace_copied();
@@ -37,7 +42,7 @@ private:
   /// The key at which the scan continues. None once the migration is complete.
   std::optional<std::string> next_{std::in_place};
   std::atomic<std::uint64_t> copied_bytes_ = 0;
-  double progress_ = 0;
+  std::atomic<double> progress_ = 0;
 };
 
 } // namespace troupe::storage

@@ -135,7 +135,9 @@ TEST_F(migration, moves_all_history_frees_the_old_files_and_does_not_count_its_c
   std::vector<double> progress;
   while (const auto done = disk->migrate()) {
     progress.push_back(*done);
-    disk->flush();
+    EXPECT_LT(disk->sizes().total(), old_bytes + (old_bytes / 20));
+    if (progress.size() % 2 == 0)
+      disk->flush();
     EXPECT_LT(disk->sizes().on_disk, old_bytes + (old_bytes / 50));
     expect_whole();
   }
@@ -144,6 +146,22 @@ TEST_F(migration, moves_all_history_frees_the_old_files_and_does_not_count_its_c
   EXPECT_EQ(unmoved_versions(), 0);
   EXPECT_LT(disk->sizes().on_disk, old_bytes * 2 / 3);
   EXPECT_EQ(hash_at(pinned->view(), kv->revision()), kv->digest().keys);
+}
+
+TEST_F(migration, is_reported_as_unfinished_from_the_start_and_during_a_stop) {
+  const auto left = [&] {
+    return dynamic_cast<rocksdb_engine&>(*disk).statistics().migration_left;
+  };
+  open_copy();
+  EXPECT_EQ(left(), 1);
+  disk->migrate();
+  disk->cancel_compactions();
+  EXPECT_TRUE(disk->migrate());
+  open();
+  migrate_beside_writes();
+  EXPECT_EQ(left(), 0);
+  open();
+  EXPECT_EQ(left(), 0);
 }
 
 TEST_F(migration, resumes_where_it_was_and_does_not_run_again) {

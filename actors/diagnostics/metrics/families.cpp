@@ -268,9 +268,6 @@ void write_maintenance(const maintenance_counters& from, family_writer& to) {
   to.counter("troupe_compaction_rewrites_total",
              "Compactions that rewrote some or all keys to reclaim space.",
              from.compaction_rewrites.value());
-  to.gauge("troupe_store_migration_remaining_ratio",
-           "Share of the migration to a new store format that is left, or 0.",
-           number(from.migration_left_percent) / 100);
   to.histogram_of("etcd_disk_backend_snapshot_duration_seconds",
                   "The latency distribution of backend snapshots sent to clients.",
                   from.backup_duration, seconds);

@@ -78,6 +78,8 @@ void write_rocksdb(const storage::rocksdb_statistics& from, metrics::family_writ
   to.gauge("troupe_rocksdb_memory_bytes",
            "Memory of RocksDB's block cache and memtables, a share of --memory-budget-bytes.",
            static_cast<double>(from.memory_bytes));
+  to.gauge("troupe_store_migration_remaining_ratio",
+           "Share of the migration to a new store format that is left, or 0.", from.migration_left);
 }
 
 void write_witness_certificates(const std::shared_ptr<const dial::tls_credentials>& from,

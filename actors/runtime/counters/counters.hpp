@@ -341,8 +341,6 @@ struct maintenance_counters {
   gauge last_compaction;
   /// Compactions that rewrote some or all keys to reclaim space.
   counter compaction_rewrites;
-  /// The part of a migration of the store's format that is left; 0 if none is running.
-  gauge migration_left_percent;
   /// Each backup sent to a client in full, with etcd's buckets of 10 ms to 655 s.
   histogram<doubling_bounds<10 * millisecond, 17>> backup_duration;
   /// The last `stored_until` of a change feed client, in seconds since 1970.
