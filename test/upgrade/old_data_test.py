@@ -119,7 +119,7 @@ class OldData(unittest.TestCase):
 
     def await_migration(self, server):
         wait_until(lambda: "migrated the store" in server.log_path.read_text(), server.log_tail)
-        wait_until(lambda: not any(pathlib.Path(server.data_dir).glob("state/*.blob")), "the old blob files to be deleted")
+        wait_until(lambda: not any(pathlib.Path(server.data_dir).glob("state/*.blob")), "no old blob file")
 
     def test_serves_the_same_after_its_migration(self):
         self.unpack("blobs")
