@@ -77,6 +77,7 @@ void migrate_slice(keeper_pointer self) try {
   auto& host = *self->state.host;
   const auto begin = host.time->now();
   const auto done = host.engine.migrate();
+  host.meter->maintenance.migration_postponed.set(0);
   const auto percent = done ? static_cast<int>(*done * 100) : 100;
   if (percent / 10 != std::exchange(host.migrated_percent, percent) / 10)
     log::info(done ? "migrating the store to format 5" : "migrated the store to format 5",
@@ -87,6 +88,7 @@ void migrate_slice(keeper_pointer self) try {
 } catch (const storage::storage_error& failure) {
   if (failure.code() != errc::disk_full && failure.code() != errc::data_damaged)
     throw;
+  self->state.host->meter->maintenance.migration_postponed.set(1);
   log::warn(
     "postponed the migration of the store to format 5 for a minute; the member keeps serving",
     {{"error", failure.what()}});

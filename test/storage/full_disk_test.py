@@ -77,6 +77,7 @@ class FullDisk(StorageCase):
         wait_until(lambda: "postponed the migration" in self.server.log_tail(), self.server.log_tail)
         self.assertIn(f"free bytes in {self.server.data_dir}", self.server.log_tail())
         self.assertEqual(self.server.metric("troupe_store_migration_remaining_ratio"), 1)
+        self.assertIn("cannot convert its store", self.ctl("--endpoints", self.server.address, "status").stdout)
         self.stop(self.server)
         os.truncate(self.filler, 0)
         client = self.start(self.server)

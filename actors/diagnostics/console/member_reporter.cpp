@@ -65,6 +65,7 @@ troupepb::MemberDetails member_reporter::details(bool with_load) const {
   status.set_disk_bytes(static_cast<std::uint64_t>(counters.maintenance.disk_bytes.value()));
   status.set_disk_available_bytes(
     static_cast<std::uint64_t>(counters.maintenance.disk_available_bytes.value()));
+  status.set_migration_postponed(counters.maintenance.migration_postponed.value() != 0);
   status.mutable_started_peer_urls()->Add(local_.peer_urls.begin(), local_.peer_urls.end());
   status.set_lacks_log_tail(local_.lost_log_tail && counters.raft.leader_changes.value() == 0);
   status.set_backup_time(counters.maintenance.backup_stored_until.value());

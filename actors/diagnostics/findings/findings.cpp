@@ -289,6 +289,12 @@ void check_disk_space(ClusterStatus& cluster, const MemberStatus& member) {
         fmt::format("has only {} MiB left on a disk of {} MiB", left / mib,
                     member.disk_bytes() / mib),
         {"It stops when the disk is full. Remove other files, or enlarge the volume."});
+  if (member.migration_postponed())
+    add(
+      cluster, "migration_postponed", Finding::WARNING, member,
+      "cannot convert its store to the new format",
+      {"It keeps serving, and tries again each minute. Its log says how much disk space it needs, "
+       "or which file is damaged."});
 }
 
 void check_peer_urls(ClusterStatus& cluster, const MemberStatus& member) {

@@ -327,6 +327,8 @@ struct maintenance_counters {
   /// Of the volume of the data or of the log, whichever has less available; 0 if unknown.
   gauge disk_bytes;
   gauge disk_available_bytes;
+  /// 1 while the migration of the store waits for disk space or a repair.
+  gauge migration_postponed;
   gauge damaged_store_files;
   gauge damaged_log_files;
   /// Times when another member's state was found to differ from that of the majority.
