@@ -190,12 +190,19 @@ rocksdb::ColumnFamilyOptions family_options(std::size_t position, const rocksdb_
   if (position == index(value_place::block)) {
     table.block_size = value_block_bytes;
     table.flush_block_policy_factory = std::make_shared<rocksdb_block_policy>(/*max_entries=*/32);
-    // Watchers read single versions from L0, and LZ4 decompresses a block in half the time.
-    family.compression_per_level = {rocksdb::kLZ4Compression, rocksdb::kZSTD};
-    family.compression_opts.level = 1;
-    // These sizes are compressed, and a rewrite costs what it decompresses.
+    // The upper levels are rewritten often, and watchers read single versions from them. LZ4 does
+    // both in under half the time.
+    family.compression_per_level = {rocksdb::kLZ4Compression};
+    family.bottommost_compression = rocksdb::kZSTD;
+    family.bottommost_compression_opts.enabled = true;
+    family.bottommost_compression_opts.level = 1;
+    // These sizes are compressed, and a rewrite costs what it decompresses. A lookup skips files by
+    // their filters, so more levels cost less than more rewrites.
     family.target_file_size_base = std::uint64_t{16} << 20;
-    family.max_bytes_for_level_base = std::uint64_t{64} << 20;
+    family.max_bytes_for_level_base = family.write_buffer_size;
+    family.max_bytes_for_level_multiplier = 4;
+    // Makes RocksDB use all its threads, so that `data` does not wait for a long rewrite here.
+    family.soft_pending_compaction_bytes_limit = 0;
   }
   if (!options.skiplist_memtable)
     family.memtable_factory = make_memtable_factory(*family.comparator);

@@ -11,7 +11,6 @@
 #include "actors/node/data/member_scrub.hpp"
 #include "actors/node/data/seed.hpp"
 #include "actors/runtime/log/log.hpp"
-#include "actors/runtime/resources/thread_defaults.hpp"
 #include "messages/bootstrap_record.hpp"
 #include "messages/command.hpp"
 #include "messages/feature_commands.hpp"
@@ -437,7 +436,8 @@ engine_opener rocksdb_opener(const node_config& config) {
     memory_plan::memtable_bytes(config.memory_budget_bytes, config.quota_bytes);
   preset.retries_reads = true;
   preset.skiplist_memtable = config.skiplist_memtable;
-  preset.background_jobs = static_cast<int>(thread_defaults_for(available_cpus()).rocksdb_jobs);
+  // One flushes and three compact, also on few CPUs: reads slow down while L0 files wait.
+  preset.background_jobs = 4;
   return [preset](const std::string& directory, storage::engine_listener listener) {
     auto options = preset;
     options.listener = std::move(listener);

@@ -71,8 +71,7 @@ void resolve_threads(thread_config& threads) {
                                        {"scheduler-workers", threads.scheduler_workers},
                                        {"client-io-threads", std::max(threads.edge_systems, 1U)},
                                        {"point-readers", threads.point_readers},
-                                       {"password-workers", threads.password_workers},
-                                       {"rocksdb-threads", defaults.rocksdb_jobs}});
+                                       {"password-workers", threads.password_workers}});
 }
 
 /// To be called before `file_system::make_directory` restricts the directory.

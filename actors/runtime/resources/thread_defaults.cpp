@@ -36,8 +36,6 @@ thread_defaults thread_defaults_for(unsigned cpus) {
     .client_io_threads = std::clamp(cpus / 4, 1U, 4U),
     .point_readers = std::clamp(cpus / 4, 1U, 4U),
     .password_workers = cpus <= 1 ? 1 : std::clamp(cpus / 2, 2U, 32U),
-    // One thread flushes and the others compact, so that no flush waits for a compaction.
-    .rocksdb_jobs = std::clamp(cpus / 2, 2U, 4U),
     .tls_workers = std::clamp(cpus / 2, 1U, 32U),
   };
 }

@@ -16,8 +16,6 @@ struct thread_defaults {
   unsigned client_io_threads = 0;
   unsigned point_readers = 0;
   unsigned password_workers = 0;
-  /// RocksDB's flush and compaction threads together.
-  unsigned rocksdb_jobs = 0;
   /// Divided among the client I/O threads, each of which gets at least one.
   unsigned tls_workers = 0;
 

@@ -149,7 +149,7 @@ class Running(unittest.TestCase):
             with Server(pinned, self.directory / str(io_threads), arguments) as server:
                 (line,) = (line for line in self.lines(server) if line["msg"] == "sized the thread pools")
             expected = {"available-cpus": 1, "scheduler-workers": 1, "client-io-threads": io_threads,
-                        "point-readers": 1, "password-workers": 1, "rocksdb-threads": 2}
+                        "point-readers": 1, "password-workers": 1}
             self.assertEqual({name: line[name] for name in expected}, expected)
 
     def test_no_thread_lowers_its_priority(self):
