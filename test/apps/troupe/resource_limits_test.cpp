@@ -139,13 +139,13 @@ TEST_F(cgroup_test, available_cpus_are_the_lower_of_affinity_mask_and_quota) {
 }
 
 TEST(thread_defaults, grow_with_the_cpus_up_to_a_cap) {
-  EXPECT_EQ(thread_defaults_for(1), (thread_defaults{1, 1, 1, 1, 2, 1}));
-  EXPECT_EQ(thread_defaults_for(2), (thread_defaults{1, 1, 1, 2, 2, 1}));
-  EXPECT_EQ(thread_defaults_for(3), (thread_defaults{2, 1, 1, 2, 2, 1}));
-  EXPECT_EQ(thread_defaults_for(4), (thread_defaults{2, 1, 1, 2, 2, 2}));
-  EXPECT_EQ(thread_defaults_for(8), (thread_defaults{4, 2, 2, 4, 4, 4}));
-  EXPECT_EQ(thread_defaults_for(16), (thread_defaults{4, 4, 4, 8, 4, 8}));
-  EXPECT_EQ(thread_defaults_for(64), (thread_defaults{4, 4, 4, 32, 4, 32}));
+  EXPECT_EQ(thread_defaults_for(1), (thread_defaults{1, 1, 1, 1, 1}));
+  EXPECT_EQ(thread_defaults_for(2), (thread_defaults{1, 1, 1, 2, 1}));
+  EXPECT_EQ(thread_defaults_for(3), (thread_defaults{2, 1, 1, 2, 1}));
+  EXPECT_EQ(thread_defaults_for(4), (thread_defaults{2, 1, 1, 2, 2}));
+  EXPECT_EQ(thread_defaults_for(8), (thread_defaults{4, 2, 2, 4, 4}));
+  EXPECT_EQ(thread_defaults_for(16), (thread_defaults{4, 4, 4, 8, 8}));
+  EXPECT_EQ(thread_defaults_for(64), (thread_defaults{4, 4, 4, 32, 32}));
   EXPECT_EQ(thread_defaults_for(256), thread_defaults_for(64));
 }
 
