@@ -33,6 +33,25 @@ std::set<std::uint64_t> files(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* fami
   return numbers;
 }
 
+/// Waits for the compactions of a family that are running now.
+void await_running_compactions(const rocksdb_database& database,
+                               rocksdb::ColumnFamilyHandle* family) {
+  const auto inputs = [&] {
+    rocksdb::ColumnFamilyMetaData listing;
+    database.db->GetColumnFamilyMetaData(family, &listing);
+    std::set<std::uint64_t> numbers;
+    for (const auto& level : listing.levels)
+      for (const auto& file : level.files)
+        if (file.being_compacted)
+          numbers.insert(file.file_number);
+    return numbers;
+  };
+  for (auto left = inputs(); !left.empty() && !database.cancel_compactions;) {
+    std::this_thread::sleep_for(std::chrono::milliseconds{20});
+    std::erase_if(left, [now = inputs()](auto number) { return !now.contains(number); });
+  }
+}
+
 /// Rewrites a small family without the flush that CompactRange begins with, which takes nine
 /// fsyncs. Returns false if it is large, or another compaction has some of its files.
 bool rewrite_if_small(rocksdb::DB& db, rocksdb::ColumnFamilyHandle* family) {
@@ -183,8 +202,15 @@ bool rocksdb_compactor::rewrite(family_handle where, const rocksdb::Slice* begin
 void rocksdb_compactor::rewrite_all(family_handle where, const rocksdb::Slice* begin,
                                     const rocksdb::Slice* end) {
   const rocksdb_pace::waiter waiter{*db_.pace};
-  if (!rewrite_if_small(*db_.db, where) && !rewrite(where, begin, end))
+  if (rewrite_if_small(*db_.db, where))
+    return;
+  // CompactRange skips the files that other compactions write to the last level meanwhile. So those
+  // must drop the same versions, which one that began earlier does not.
+  db_.rewritten_family = where;
+  await_running_compactions(db_, where);
+  if (!rewrite(where, begin, end))
     rewrite(where, begin, end);
+  db_.rewritten_family = nullptr;
 }
 
 // CompactRange would rewrite all tables, and miss those that an automatic compaction rewrites

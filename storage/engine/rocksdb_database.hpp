@@ -103,6 +103,8 @@ struct rocksdb_database {
   std::atomic<std::uint64_t> written_bytes = 0;
   /// The store has format 5, so new versions go to their `place_of`.
   std::atomic<bool> separates_values = false;
+  /// Set during a manual rewrite. See `make_obsolete_value_filter`.
+  std::atomic<rocksdb::ColumnFamilyHandle*> rewritten_family = nullptr;
   /// See `make_copied_value_filter`.
   std::atomic<bool> is_replacing_copied = false;
   std::atomic<bool> cancel_compactions = false;

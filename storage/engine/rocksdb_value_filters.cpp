@@ -24,8 +24,10 @@ class obsolete_value_filter final : public rocksdb::CompactionFilter {
 public:
   explicit obsolete_value_filter(const rocksdb_database& database) : db_(database) {}
 
-  static bool is_wanted(const rocksdb_database& /*database*/, const Context& context) {
-    return context.is_manual_compaction;
+  static bool is_wanted(const rocksdb_database& database, const Context& context) {
+    const auto* rewritten = database.rewritten_family.load();
+    return context.is_manual_compaction
+           || (rewritten != nullptr && rewritten->GetID() == context.column_family_id);
   }
 
   const char* Name() const override {

@@ -8,7 +8,7 @@ namespace troupe::storage {
 struct rocksdb_database;
 
 /// For `blobs` and `values`: manual compactions drop the versions that the floor hides. Each key
-/// costs a lookup in `data`, so automatic compactions do not.
+/// costs a lookup in `data`, so automatic compactions do that only in the `rewritten_family`.
 std::shared_ptr<rocksdb::CompactionFilterFactory>
 make_obsolete_value_filter(const rocksdb_database& database);
 

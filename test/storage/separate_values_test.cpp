@@ -181,6 +181,49 @@ TEST_F(separate_values, a_compaction_rewrites_only_the_range_with_the_garbage) {
   EXPECT_LT(disk->stored_versions().bytes, 1100 * 60'000);
 }
 
+TEST_F(separate_values, a_scan_ends_as_compacted_if_its_values_are_removed_meanwhile) {
+  for (const auto* key : {"a", "b", "b"})
+    put(key, similar_value(1, value_bytes));
+  std::string shown;
+  const auto result = disk->latest().visit_versions({}, {}, 3, [&](std::string_view key, auto) {
+    shown += key;
+    compact(4);
+    kv->defragment();
+    return true;
+  });
+  EXPECT_EQ(result, read_view::found::below_floor);
+  EXPECT_EQ(shown, "a");
+}
+
+TEST_F(separate_values, a_value_that_is_missing_or_differs_from_its_hash_is_corruption) {
+  put("k", similar_value(1, value_bytes));
+  std::string stored;
+  disk->latest().heads().get_version("k", 2, stored);
+  const auto intact = value_reference::decode(stored).value_or({});
+  std::array wrong{intact, intact, intact};
+  ++wrong[0].value_hash;
+  ++wrong[1].revision;
+  wrong[2].place = value_place::blob;
+  for (std::int64_t at = 3; const auto& reference : wrong) {
+    std::string record;
+    reference.encode(record);
+    const auto batch = disk->make_batch();
+    batch->put_version("k", at, record);
+    disk->write(*batch);
+    EXPECT_FALSE(disk->latest().get_cached_version("k", at, SIZE_MAX, record)) << at;
+    EXPECT_THROW(disk->latest().get_version("k", at++, record), read_error);
+  }
+}
+
+TEST_F(separate_values, a_cached_read_leaves_a_value_above_its_limit_to_a_reader) {
+  put("k", similar_value(1, value_bytes));
+  std::string record;
+  EXPECT_FALSE(disk->latest().get_cached_version("k", 2, value_bytes - 1, record));
+  EXPECT_EQ(disk->latest().get_cached_version("k", 2, 2 * value_bytes, record),
+            read_view::found::yes);
+  EXPECT_TRUE(record.ends_with(similar_value(1, value_bytes)));
+}
+
 TEST_F(separate_values, a_damaged_block_costs_only_its_own_values) {
   fill();
   damage_one_block();
