@@ -245,8 +245,7 @@ const batch_event* history_core::event_at(key_block& block, std::uint32_t positi
   return &stored;
 }
 
-void history_core::fill_previous(event_batch& batch, const std::vector<std::uint32_t>& which) const
-  try {
+void history_core::fill_previous(event_batch& batch, const std::vector<std::uint32_t>& which) try {
   const auto snapshot = store_.snapshot();
   std::unordered_map<std::string_view, const mvcc::event*> latest;
   auto room = limits_.max_previous_bytes;
@@ -257,7 +256,10 @@ void history_core::fill_previous(event_batch& batch, const std::vector<std::uint
     if (*next == i) {
       if (room == 0 && event.change.at.main != batch.events[which.front()].change.at.main)
         return;
-      fill(event, before, *snapshot, room);
+      fill(event, before != nullptr ? before : recent_.find(event.change.kv.key), *snapshot, room);
+      recent_.add(event.change);
+      if (is_full())
+        recent_ = {};
       ++next;
     }
     before = &event.change;
@@ -272,10 +274,15 @@ void history_core::erase(std::list<cached_block>::iterator block) {
   blocks_.erase(block);
 }
 
+bool history_core::is_full() const {
+  return bytes_ + range_bytes_ + recent_.bytes() > limits_.cache_bytes;
+}
+
 void history_core::evict(std::int64_t floor) {
   while (!blocks_.empty() && blocks_by_last_.begin()->first < floor)
     erase(blocks_by_last_.begin()->second);
-  const auto is_full = [this] { return bytes_ + range_bytes_ > limits_.cache_bytes; };
+  if (is_full())
+    recent_ = {};
   while (is_full() && blocks_.size() > 1)
     erase(blocks_.begin());
   if (is_full() && !blocks_.empty()) {

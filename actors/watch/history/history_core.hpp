@@ -3,6 +3,7 @@
 #include "actors/watch/event_batch.hpp"
 #include "actors/watch/history/history_block.hpp"
 #include "actors/watch/history/key_block.hpp"
+#include "actors/watch/history/recent_puts.hpp"
 #include "actors/watch/watch_interest.hpp"
 #include "messages/errc.hpp"
 #include "storage/mvcc/store.hpp"
@@ -17,7 +18,7 @@
 namespace troupe::watch {
 
 struct history_limits {
-  /// Memory of the cached blocks and ranges. The keys of one transaction can exceed it.
+  /// Memory of the cached blocks, ranges and puts. The keys of one transaction can exceed it.
   std::size_t cache_bytes = std::size_t{32} << 20;
   /// A block ends when its keys take about this much.
   std::size_t block_bytes = std::size_t{256} << 10;
@@ -66,7 +67,7 @@ public:
   /// Gives the events at these positions what the key was before, if it was there and compaction
   /// has left it, and their encoding with it. Where that is too much, later transactions stay
   /// without the encoding. @throws storage_error
-  void fill_previous(event_batch& batch, const std::vector<std::uint32_t>& which) const;
+  void fill_previous(event_batch& batch, const std::vector<std::uint32_t>& which);
 
   const history_limits& limits() const {
     return limits_;
@@ -122,6 +123,7 @@ private:
   const batch_event* event_at(key_block& block, std::uint32_t position, bool previous,
                               std::size_t& previous_room, const mvcc::snapshot& snapshot);
   void erase(std::list<cached_block>::iterator block);
+  bool is_full() const;
   void evict(std::int64_t floor);
 
   const mvcc::store& store_;
@@ -133,6 +135,8 @@ private:
   /// Cleared when it takes a quarter of `cache_bytes`.
   std::map<std::pair<std::string, std::optional<std::string>>, cached_range> ranges_;
   std::size_t range_bytes_ = 0;
+  /// Uses the memory that blocks and ranges leave, and is cleared when that is full.
+  recent_puts recent_;
   std::uint64_t events_read_ = 0;
   std::uint64_t keys_read_ = 0;
   std::uint64_t work_ = 0;

@@ -327,6 +327,41 @@ TEST_F(history_core_test, fills_in_what_was_before_for_the_hub) {
   EXPECT_TRUE(batch.events[0].encoded_with_previous.empty());
 }
 
+TEST_F(history_core_test, previous_values_of_small_puts_come_from_a_bounded_cache) {
+  // The store has lost the first value by then, so only the cache can have it.
+  const auto previous_after_compaction = [&](const std::string& value, std::size_t cache_bytes) {
+    make({.cache_bytes = cache_bytes});
+    event_batch batch;
+    for (const auto& each : {value, std::string{"new"}}) {
+      put("a", each);
+      compact(changes.back().at.main);
+      batch.events = {{.change = changes.back()}};
+      history->fill_previous(batch, {0});
+    }
+    return batch.events[0].previous.transform([](const auto& kv) { return kv.value; });
+  };
+  EXPECT_EQ(previous_after_compaction("old", 10'000), "old");
+  EXPECT_EQ(previous_after_compaction("old", 100), std::nullopt);
+  EXPECT_EQ(previous_after_compaction(std::string(2000, 'x'), 10'000), std::nullopt);
+}
+
+TEST_F(history_core_test, an_outdated_cached_put_is_not_taken_for_the_previous_value) {
+  const auto previous_of_last = [&] {
+    event_batch batch{.events = {{.change = changes.back()}}};
+    history->fill_previous(batch, {0});
+    return batch.events[0].previous.value_or(mvcc::key_value{}).value;
+  };
+  put("a", "1");
+  EXPECT_EQ(previous_of_last(), "");
+  put("a", "2");
+  put("a", "3");
+  EXPECT_EQ(previous_of_last(), "2");
+  erase("a");
+  for (const auto* value : {"4", "5", "6", "7"})
+    put("a", value);
+  EXPECT_EQ(previous_of_last(), "6");
+}
+
 // Else who deletes much at once makes every member need several times as much memory.
 TEST_F(history_core_test, what_was_before_is_left_out_where_it_is_too_much) {
   put_all({"a", "b", "c", "d"}, "12345");
