@@ -11,11 +11,14 @@ namespace troupe::watch {
 
 namespace {
 
+/// A watcher reads one part per round trip, so only large parts gain on a busy range. Together, the
+/// parts of one stream must stay below its `session_limits::max_held_bytes`.
 std::size_t history_part_bytes(const watcher_context& context) {
-  constexpr std::size_t least = 4096;
-  const auto readers = std::max<std::int64_t>(context.meter->watches.slow_watches.value(), 1);
-  const auto share = context.total_history_bytes / static_cast<std::size_t>(readers);
-  return std::min(context.history_bytes, std::max(share, least));
+  constexpr std::size_t kib = 1024;
+  const auto readers = static_cast<std::size_t>(
+    std::max<std::int64_t>(context.meter->watches.slow_watches.value(), 1));
+  return std::min(std::clamp(3072 * kib / readers, 128 * kib, 1024 * kib),
+                  std::max(context.total_history_bytes / readers, 4 * kib));
 }
 
 class watcher_state {

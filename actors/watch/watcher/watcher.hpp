@@ -38,8 +38,6 @@ struct watcher_context {
   response_identity identity;
   /// A response of so many bytes is cut, if the watch wants fragments.
   std::size_t fragment_bytes = std::size_t{2} << 20;
-  /// Of one part of the history.
-  std::size_t history_bytes = std::size_t{128} << 10;
   /// Of the parts that all watchers of the node read at a time: with many, each part is smaller.
   std::size_t total_history_bytes = std::size_t{32} << 20;
   metrics::meter meter;
