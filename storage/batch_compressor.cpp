@@ -13,6 +13,8 @@ constexpr std::size_t min_plain_bytes = 2048;
 /// A small write takes so little CPU time that LZ4 would add a noticeable share.
 constexpr std::size_t min_mean_entry_bytes = 1024;
 constexpr unsigned max_skips = 63;
+/// Every write waits for this compression, and the log is kept only briefly.
+constexpr int acceleration = 8;
 
 } // namespace
 
@@ -29,8 +31,8 @@ std::string batch_compressor::compress(std::string_view plain, std::size_t entri
     boost::endian::store_little_u32(reinterpret_cast<unsigned char*>(out),
                                     static_cast<std::uint32_t>(plain.size()));
     const auto used =
-      LZ4_compress_default(plain.data(), out + size_bytes, static_cast<int>(plain.size()),
-                           static_cast<int>(room - size_bytes));
+      LZ4_compress_fast(plain.data(), out + size_bytes, static_cast<int>(plain.size()),
+                        static_cast<int>(room - size_bytes), acceleration);
     return used > 0 ? size_bytes + static_cast<std::size_t>(used) : 0;
   });
   skips_left_ = result.empty() ? skips_after_failure_ : 0;

@@ -149,9 +149,9 @@ rocksdb::ColumnFamilyOptions family_options(std::size_t position, const rocksdb_
     rocksdb_backlog::l0_stop_files + (which == family::data ? 0 : rocksdb_backlog::l0_extra_files);
   family.level0_slowdown_writes_trigger = family.level0_stop_writes_trigger;
   family.level_compaction_dynamic_level_bytes = true;
-  // The upper levels are rewritten soon: compressing them costs CPU per put and saves little.
-  family.compression_per_level = {rocksdb::kNoCompression, rocksdb::kNoCompression,
-                                  rocksdb::kLZ4Compression};
+  // L0 is rewritten soon. Below it, uncompressed history would fill a level, and push other keys
+  // down to the next.
+  family.compression_per_level = {rocksdb::kNoCompression, rocksdb::kLZ4Compression};
   // Keys of events only rise: their files move down as they are, but only between levels that
   // compress alike. The newest is rewritten with what is flushed, for all of these hold the marker.
   if (which == family::events) {
@@ -197,9 +197,10 @@ rocksdb::ColumnFamilyOptions family_options(std::size_t position, const rocksdb_
     family.bottommost_compression_opts.enabled = true;
     family.bottommost_compression_opts.level = 1;
     // These sizes are compressed, and a rewrite costs what it decompresses. A lookup skips files by
-    // their filters, so more levels cost less than more rewrites.
+    // their filters, so more files in L0 cost less than more rewrites.
+    family.level0_file_num_compaction_trigger = 2 * l0_compaction_files;
     family.target_file_size_base = std::uint64_t{16} << 20;
-    family.max_bytes_for_level_base = family.write_buffer_size;
+    family.max_bytes_for_level_base = 4 * family.write_buffer_size;
     family.max_bytes_for_level_multiplier = 4;
     // Makes RocksDB use all its threads, so that `data` does not wait for a long rewrite here.
     family.soft_pending_compaction_bytes_limit = 0;

@@ -37,7 +37,8 @@ rocksdb::Status rocksdb_value_reader::read(std::string_view key, const value_ref
 
 /// Errors are left to the lookup, which reads only the block that it needs.
 bool rocksdb_value_reader::step_to(const rocksdb::Slice& wanted) {
-  constexpr int max_steps = 8;
+  // A few blocks of old versions and deleted keys.
+  constexpr int max_steps = 32;
   if (!entry_ && db_.open_families == all_family_count)
     entry_.reset(db_.db->NewIterator({}, db_.handles[index(value_place::block)]));
   if (!entry_)
