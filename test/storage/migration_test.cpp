@@ -179,6 +179,21 @@ TEST_F(migration, resumes_where_it_was_and_does_not_run_again) {
   EXPECT_EQ(unmoved_versions(), 0);
 }
 
+TEST_F(migration, moves_a_key_whose_history_is_larger_than_a_slice) {
+  open("long");
+  raise_level(minimum_feature_level);
+  for (int i = 0; i < 200; ++i)
+    put("key", similar_value(i, 60'000));
+  hashes.clear();
+  for (std::int64_t at = 2; at <= kv->revision(); ++at)
+    hashes[at] = hash_at(disk->latest(), at);
+  raise_level();
+  while (disk->migrate())
+    open("long");
+  EXPECT_EQ(unmoved_versions(), 0);
+  expect_whole();
+}
+
 TEST_F(migration, survives_a_kill_or_a_full_disk_at_any_write) {
   std::shared_ptr<interrupted_files> files;
   std::vector<std::unique_ptr<rocksdb::Env>> environments;

@@ -148,6 +148,25 @@ TEST_F(raft_log_compression, a_record_with_false_fields_decodes_to_nothing) {
   EXPECT_THAT(decompress_entries(record, stamp), testing::IsEmpty());
 }
 
+TEST_F(raft_log_compression, a_valid_record_with_the_wrong_entries_is_damage) {
+  open().log->append(std::nullopt, objects(1, 4));
+  const record_stamp stamp{options.cluster, options.member, record_seed({1}, options.salt)};
+  const auto start = disk.contents(path_of(1)).substr(0, block_bytes);
+  const auto open_with = [&](const std::vector<entry>& entries, entry_id before) {
+    const std::array run{&entries.front(), &entries.back()};
+    std::string bytes(8 * block_bytes, '\0');
+    batch_writer writer{std::as_writable_bytes(std::span{bytes}), stamp, {2}};
+    batch_compressor compressor;
+    EXPECT_TRUE(writer.add(run, before, &compressor));
+    bytes.resize(writer.finish({1}, entries.back().id).size());
+    disk.set_contents(path_of(1), start + bytes);
+    return code_of([&] { open(); });
+  };
+  EXPECT_EQ(open_with(objects(1, 2), {}), errc::none);
+  EXPECT_EQ(open_with(objects(2, 2), id(1, 1)), errc::data_damaged);
+  EXPECT_EQ(open_with(objects(1, 3), {}), errc::data_damaged);
+}
+
 TEST_F(raft_log_compression, the_scrub_finds_a_damaged_record_and_salvage_loses_only_its_entries) {
   const temporary_directory owner{std::filesystem::temp_directory_path(), "troupe-log-"};
   const auto directory = std::filesystem::path{owner.path()} / "log";

@@ -195,6 +195,43 @@ TEST_F(separate_values, a_scan_ends_as_compacted_if_its_values_are_removed_meanw
   EXPECT_EQ(shown, "a");
 }
 
+TEST_F(separate_values, a_scan_of_known_keys_ends_as_compacted_too) {
+  for (const auto* key : {"a", "b", "b"})
+    put(key, similar_value(1, value_bytes));
+  const std::array<std::string_view, 2> known{"a", "b"};
+  const auto result = disk->latest().visit_known(known, 3, true, [&](std::string_view key, auto) {
+    EXPECT_EQ(key, "a");
+    compact(4);
+    kv->defragment();
+    return true;
+  });
+  EXPECT_EQ(result, read_view::found::below_floor);
+}
+
+TEST_F(separate_values, a_transaction_reads_heads_only_at_the_revisions_that_the_store_has) {
+  for (const std::size_t bytes : {1000, 2000, 3000})
+    put("k", similar_value(1, bytes));
+  compact(3);
+  std::optional<mvcc::key_value_view> head;
+  EXPECT_EQ(kv->begin()->get_head("k", 2, head), errc::compacted);
+  EXPECT_EQ(kv->begin()->get_head("k", 3, head), errc::none);
+  EXPECT_EQ(head.value_or({}).value_bytes(), 2000U);
+}
+
+TEST_F(separate_values, a_reference_in_a_store_without_its_family_is_corruption) {
+  std::string record;
+  value_reference{value_place::block, 2, 600, 1, "\x02\0\x01\0"s}.encode(record);
+  open("old");
+  const auto batch = disk->make_batch();
+  std::vector<std::string> names;
+  for (int i = 0; i < keys; ++i)
+    batch->put_version(names.emplace_back(key_of(i)), 2, record);
+  disk->write(*batch);
+  const std::vector<std::string_view> known{std::from_range, names};
+  EXPECT_THROW(disk->latest().visit_known(known, 2, true, [](auto, auto) { return true; }),
+               read_error);
+}
+
 TEST_F(separate_values, a_value_that_is_missing_or_differs_from_its_hash_is_corruption) {
   put("k", similar_value(1, value_bytes));
   std::string stored;
@@ -233,6 +270,21 @@ TEST_F(separate_values, a_damaged_block_costs_only_its_own_values) {
   EXPECT_LE(lost, 1 + (value_block_bytes / value_bytes));
   EXPECT_EQ(hash_at(disk->latest().heads(), kv->revision()), kv->digest().keys);
   EXPECT_EQ(kv->begin()->delete_range({}), keys);
+}
+
+TEST_F(separate_values, a_salvage_reads_a_blob_file_whose_header_is_damaged) {
+  put("k", random_value(1, value_bytes));
+  kv->flush();
+  close();
+  for (const auto& file : std::filesystem::directory_iterator{machine.path("store")})
+    if (file.path().extension() == ".blob")
+      std::fstream{file.path()} << "damage";
+  create_directory(machine.path("rebuilt"));
+  ASSERT_TRUE(rebuild_manifest(machine.path("store"), machine.path("rebuilt")));
+  const rocksdb_engine rebuilt{machine.path("rebuilt"), {.access = store_access::salvage}};
+  std::string record;
+  EXPECT_EQ(rebuilt.latest().get_version("k", 2, record), read_view::found::yes);
+  EXPECT_TRUE(record.ends_with(random_value(1, value_bytes)));
 }
 
 TEST_F(separate_values, a_salvage_without_the_manifest_keeps_every_readable_value) {
