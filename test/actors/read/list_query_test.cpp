@@ -131,6 +131,22 @@ TEST_F(list_query_test, counts_large_folders_without_visiting_their_keys) {
   EXPECT_EQ(response.count(), 3000);
 }
 
+TEST_F(list_query_test, a_source_that_is_cut_shows_no_further_heads) {
+  for (const auto* key : {"a", "b", "c"})
+    put(key);
+  const auto snapshot = store.snapshot();
+  const brief_source brief{*snapshot, {.keys = 2}};
+  std::string shown;
+  const auto show = [&](const mvcc::key_value_view& kv) {
+    shown += kv.key;
+    return true;
+  };
+  for (int pass = 0; pass < 2; ++pass)
+    EXPECT_EQ(brief.visit_heads({}, brief.revision(), show), errc::none);
+  EXPECT_EQ(shown, "ab");
+  EXPECT_TRUE(brief.cut());
+}
+
 TEST_F(list_query_test, runs_on_the_reader_of_long_reads) {
   read_core core{store, engine, {}};
   const test::hand_clock time{std::chrono::hours{1}};

@@ -231,6 +231,22 @@ TEST_F(memory_read_test, a_hit_equals_the_answer_of_a_reader) {
   EXPECT_EQ(meter->reads.ranges.value(), 8U) << "a miss is not counted";
 }
 
+TEST_F(memory_read_test, a_hit_without_the_value_equals_the_answer_of_a_reader) {
+  for (const auto* key : keys)
+    put(key, "value");
+  int answered = 0;
+  for (const std::string key : {"a", "b", "c", "x", "y", "z"}) {
+    const auto call = range_call("key: '" + key + "' keys_only: true");
+    read({call});
+    if (const auto hit = from_memory(call)) {
+      ++answered;
+      EXPECT_EQ(hit->message, portions.back().at(0).message);
+    }
+  }
+  EXPECT_EQ(answered, 4);
+  EXPECT_EQ(hits("range_end: 'z' keys_only: true"), 0);
+}
+
 TEST_F(memory_read_test, leaves_scans_and_failures_to_a_reader) {
   for (const auto* key : keys)
     put(key, "value");
