@@ -9,7 +9,7 @@
 namespace troupe::watch {
 
 /// Caches the last put of each key with a small value, as the `prev_kv` of its next event. Reading
-/// that from the store costs ten times as much. An entry may be outdated, so check its version.
+/// that from the store costs much more. An entry may be outdated, so check its version.
 class recent_puts {
 public:
   /// Returns null if there is none.

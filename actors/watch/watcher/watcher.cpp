@@ -12,7 +12,7 @@ namespace troupe::watch {
 namespace {
 
 /// A watcher reads one part per round trip, so only large parts gain on a busy range. Together, the
-/// parts of one stream must stay below its `session_limits::max_held_bytes`.
+/// parts of one stream should stay below its `session_limits::max_held_bytes`.
 std::size_t history_part_bytes(const watcher_context& context) {
   constexpr std::size_t kib = 1024;
   const auto readers = static_cast<std::size_t>(
