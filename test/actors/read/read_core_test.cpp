@@ -7,8 +7,8 @@
 #include "storage/requests/downgrade.hpp"
 #include "storage/requests/range_query.hpp"
 #include "storage/v2/tree.hpp"
+#include "test/actors/read/read_core_fixture.hpp"
 #include "test/support/auth_fixture.hpp"
-#include "test/support/hand_clock.hpp"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -22,76 +22,6 @@ namespace {
 using namespace std::chrono_literals;
 using testing::ElementsAre;
 using testing::UnorderedElementsAre;
-
-struct read_core_test : testing::Test {
-  void put(const std::string& key, const std::string& value, lease_id lease = {}) {
-    auto txn = store.begin();
-    txn->put(key, value, lease, false);
-    txn.reset();
-    commit();
-  }
-
-  void commit() {
-    store.commit({{1}, {++index}});
-  }
-
-  /// Takes all history below the newest revision away.
-  void compact() {
-    store.compact(store.revision());
-    commit();
-    store.remove_history(true);
-  }
-
-  read_call get(const std::string& key, std::int64_t revision = 0,
-                time_point deadline = time_point::max()) {
-    etcdserverpb::RangeRequest request;
-    request.set_key(key);
-    request.set_revision(revision);
-    return {
-      {.stream = ++stream}, rpc_method::kv_range, blob{request.SerializeAsString()}, deadline};
-  }
-
-  /// Lets `between` happen after each portion.
-  void read(std::vector<read_call> calls, const std::function<void()>& between = [] {}) {
-    core.on(read_batch{std::move(calls), {.term = {4}}, {index}}, time,
-            [&](std::vector<rpc_answer>&& answers) {
-              portions.push_back(std::move(answers));
-              between();
-            });
-  }
-
-  std::vector<std::size_t> portion_sizes() const {
-    std::vector<std::size_t> sizes;
-    for (const auto& portion : portions)
-      sizes.push_back(portion.size());
-    return sizes;
-  }
-
-  /// "value @revision" or the error of each answer, in order.
-  std::vector<std::string> answers() const {
-    std::vector<std::string> result;
-    for (const auto& portion : portions)
-      for (const auto& answer : portion) {
-        etcdserverpb::RangeResponse response;
-        EXPECT_TRUE(response.ParseFromString(std::string{answer.message.view()}));
-        result.push_back(answer.error != errc::none
-                           ? to_string(answer.error)
-                           : response.kvs(0).value().substr(0, 5) + " @"
-                               + std::to_string(response.header().revision()));
-      }
-    return result;
-  }
-
-  storage::memory_disk disk;
-  storage::memory_engine engine{disk, "state"};
-  mvcc::store store{engine};
-  read_core core{store, engine, {.cluster = {9}, .member = {1}}};
-  test::hand_clock time{1h};
-  time_point& now = time.at;
-  std::uint64_t index = 0;
-  std::int32_t stream = 0;
-  std::vector<std::vector<rpc_answer>> portions;
-};
 
 const std::string large(read_core::portion_bytes * 6 / 10, 'x');
 
@@ -155,10 +85,6 @@ TEST_F(read_core_test, checks_the_role_of_a_v2_caller) {
   EXPECT_EQ(portions.at(0).at(0).error, errc::permission_denied);
 }
 
-read_call range_call(const std::string& request) {
-  return {.body = blob{test::parse<etcdserverpb::RangeRequest>(request).SerializeAsString()}};
-}
-
 TEST_F(read_core_test, lists_are_encoded_as_protobuf_would_encode_them) {
   for (const auto* key : {"a", "b", "c", "d"})
     put(key, key[0] == 'c' ? "" : "value", {key[0] == 'b' ? -7 : 0});
@@ -186,95 +112,6 @@ TEST_F(read_core_test, the_response_limit_counts_the_encoding_of_a_list) {
   read({range_call("key: 'a' range_end: 'z'"), range_call("key: 'b' range_end: 'z'")});
   EXPECT_EQ(portions.at(0).at(0).error, errc::message_too_large);
   EXPECT_LT(portions.at(0).at(1).message.size(), 20U);
-}
-
-struct memory_read_test : read_core_test {
-  memory_read_test() {
-    core.count_in(meter);
-  }
-
-  std::optional<rpc_answer> from_memory(const read_call& call) {
-    return core.answer_from_memory(call, {.term = {4}}, now);
-  }
-
-  /// How many of three keys are answered from memory. The engine misses exactly one of them.
-  int hits(const std::string& options, const caller_ptr& sender = nullptr) {
-    int result = 0;
-    for (const auto* key : keys) {
-      auto call = range_call("key: '" + std::string{key} + "' " + options);
-      call.sender = sender;
-      result += from_memory(call) ? 1 : 0;
-    }
-    return result;
-  }
-
-  static constexpr const char* keys[] = {"a", "b", "c"};
-  metrics::meter meter;
-};
-
-TEST_F(memory_read_test, a_hit_equals_the_answer_of_a_reader) {
-  for (const auto* key : keys)
-    put(key, "value");
-  int answered = 0;
-  for (const auto* key : {"a", "b", "c", "x", "y", "z"}) {
-    const auto call = get(key);
-    const auto hit = from_memory(call);
-    if (!hit)
-      continue;
-    ++answered;
-    read({call});
-    EXPECT_EQ(hit->message, portions.back().at(0).message);
-    EXPECT_EQ(hit->call, call.call);
-    EXPECT_TRUE(hit->ends && hit->only_read);
-  }
-  EXPECT_EQ(answered, 4);
-  EXPECT_EQ(meter->reads.ranges.value(), 8U) << "a miss is not counted";
-}
-
-TEST_F(memory_read_test, a_hit_without_the_value_equals_the_answer_of_a_reader) {
-  for (const auto* key : keys)
-    put(key, "value");
-  int answered = 0;
-  for (const std::string key : {"a", "b", "c", "x", "y", "z"}) {
-    const auto call = range_call("key: '" + key + "' keys_only: true");
-    read({call});
-    if (const auto hit = from_memory(call)) {
-      ++answered;
-      EXPECT_EQ(hit->message, portions.back().at(0).message);
-    }
-  }
-  EXPECT_EQ(answered, 4);
-  EXPECT_EQ(hits("range_end: 'z' keys_only: true"), 0);
-}
-
-TEST_F(memory_read_test, leaves_scans_and_failures_to_a_reader) {
-  for (const auto* key : keys)
-    put(key, "value");
-  compact();
-  EXPECT_EQ(hits(""), 2);
-  for (const auto* options : {"range_end: 'z'", "count_only: true", "revision: 2", "revision: 9"})
-    EXPECT_EQ(hits(options), 0) << options;
-  for (const auto* key : keys)
-    EXPECT_FALSE(from_memory(get(key, 0, now)));
-  EXPECT_FALSE(from_memory({.method = rpc_method::maintenance_status}));
-}
-
-TEST_F(memory_read_test, leaves_large_values_to_a_reader) {
-  for (const auto* key : keys)
-    put(key, std::string(range_reader::max_cached_read_bytes + 1, 'v'));
-  EXPECT_EQ(hits(""), 0);
-}
-
-TEST_F(memory_read_test, does_not_answer_a_caller_without_permission) {
-  test::memory_auth users;
-  users.enable();
-  const auto shared = std::make_shared<auth::shared_auth_state>();
-  shared->set(users.users.take_update().value().state);
-  core.check_callers(shared);
-  EXPECT_EQ(hits("", std::make_shared<const caller>(test::certificate_of("root"))), 2);
-  EXPECT_EQ(hits("", std::make_shared<const caller>(test::certificate_of("alice"))), 1)
-    << "may not read c";
-  EXPECT_EQ(hits(""), 0);
 }
 
 TEST_F(read_core_test, call_out_of_time_costs_no_read) {
