@@ -251,8 +251,9 @@ class Rollout(Case):
     def control(self):
         self.objects[STATEFULSET] = {"status": {"replicas": 4, "updatedReplicas": 1, "updateRevision": "new"}}
         silent = self.enterContext(socket.create_server(("127.0.0.1", 0))).getsockname()[1]
+        # Each step waits that long for the members, but the mock of the API must also answer within --command-timeout.
         return self.command("control", "db", f"--peer-urls={','.join(f'http://db-{n}:2380' for n in range(5))}",
-                            f"--endpoints=127.0.0.1:{silent}", "--dial-timeout=50ms", "--command-timeout=50ms",
+                            f"--endpoints=127.0.0.1:{silent}", "--dial-timeout=50ms", "--command-timeout=1s",
                             "--unready-timeout=100ms")
 
     def test_replaces_unready_pods_only_with_a_revision_that_starts(self):
