@@ -258,6 +258,9 @@ void history_core::fill_previous(event_batch& batch, const std::vector<std::uint
         return;
       fill(event, before != nullptr ? before : recent_.find(event.change.kv.key), *snapshot, room);
       recent_.add(event.change);
+      // Otherwise the blocks of a past catch-up would keep their share until the next compaction.
+      while (is_full() && !blocks_.empty())
+        erase(blocks_.begin());
       if (is_full())
         recent_ = {};
       ++next;

@@ -8,6 +8,7 @@
 #include <gtest/gtest.h>
 #include <map>
 #include <random>
+#include <span>
 #include <string>
 #include <vector>
 
@@ -343,6 +344,24 @@ TEST_F(history_core_test, previous_values_of_small_puts_come_from_a_bounded_cach
   EXPECT_EQ(previous_after_compaction("old", 10'000), "old");
   EXPECT_EQ(previous_after_compaction("old", 100), std::nullopt);
   EXPECT_EQ(previous_after_compaction(std::string(2000, 'x'), 10'000), std::nullopt);
+}
+
+TEST_F(history_core_test, blocks_of_a_past_catch_up_make_room_for_previous_values) {
+  make({.cache_bytes = 20'000, .block_bytes = 2'000});
+  for (int i = 0; i < 200; ++i)
+    put("old", std::string(200, 'x'));
+  read(everything, 2, 201);
+  event_batch batch;
+  for (const char letter : {'a', 'b'}) {
+    put_all({"1", "2", "3", "4", "5", "6", "7", "8"}, std::string(1000, letter));
+    compact(changes.back().at.main); // so only the cache has the previous values
+    batch.events.clear();
+    for (const auto& change : std::span{changes}.last(8))
+      batch.events.push_back({.change = change});
+    history->fill_previous(batch, {0, 1, 2, 3, 4, 5, 6, 7});
+  }
+  for (const auto& event : batch.events)
+    EXPECT_EQ(event.previous.value_or(mvcc::key_value{}).value, std::string(1000, 'a'));
 }
 
 TEST_F(history_core_test, an_outdated_cached_put_is_not_taken_for_the_previous_value) {
