@@ -215,7 +215,8 @@ rocksdb_engine::rocksdb_engine(const std::filesystem::path& directory, rocksdb_o
     make_copied_value_filter(*db_);
   for (auto& each : std::span{descriptors}.subspan(1 + family_count))
     each.options.compaction_filter_factory = make_obsolete_value_filter(*db_);
-  auto database = database_options(options, db_->cache, db_->failures);
+  auto database =
+    database_options(options, db_->cache, db_->failures, [gate = db_->gate] { gate->open(); });
   database.env = db_->env.get();
   db_->write_buffers = database.write_buffer_manager;
   db_->pace = std::make_shared<rocksdb_pace>();

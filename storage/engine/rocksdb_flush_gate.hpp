@@ -9,7 +9,8 @@
 namespace troupe::storage {
 
 /// Holds up batches and other flushes while RocksDB chooses what a manual compaction flushes. The
-/// choice is over when the first write buffer has been sealed.
+/// choice is over when the first write buffer has been sealed. For a key range that no memtable
+/// overlaps, RocksDB seals none, and its first log line is the only sign that the choice is over.
 class rocksdb_flush_gate final : public rocksdb::EventListener {
 public:
   /// Held by whoever writes a batch.

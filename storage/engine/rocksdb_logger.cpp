@@ -25,8 +25,16 @@ bool is_harmless(std::string_view format) {
 
 } // namespace
 
-rocksdb_logger::rocksdb_logger(std::function<void(std::string_view)> on_warning)
-    : Logger(rocksdb::WARN_LEVEL), on_warning_(std::move(on_warning)) {}
+rocksdb_logger::rocksdb_logger(std::function<void(std::string_view)> on_warning,
+                               std::function<void()> on_any_line)
+    : Logger(rocksdb::WARN_LEVEL), on_warning_(std::move(on_warning)),
+      on_any_line_(std::move(on_any_line)) {}
+
+rocksdb::InfoLogLevel rocksdb_logger::GetInfoLogLevel() const {
+  if (on_any_line_)
+    on_any_line_();
+  return Logger::GetInfoLogLevel();
+}
 
 void rocksdb_logger::Logv(rocksdb::InfoLogLevel level, const char* format, va_list arguments) {
   if (level < rocksdb::WARN_LEVEL || level == rocksdb::HEADER_LEVEL)

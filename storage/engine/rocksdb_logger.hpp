@@ -13,14 +13,18 @@ namespace troupe::storage {
 /// Thread-safe.
 class rocksdb_logger final : public rocksdb::Logger {
 public:
-  /// @param on_warning may be empty.
-  explicit rocksdb_logger(std::function<void(std::string_view)> on_warning);
+  /// Each callback may be empty.
+  /// @param on_any_line runs on each thread that is about to log a line, of whatever level.
+  explicit rocksdb_logger(std::function<void(std::string_view)> on_warning,
+                          std::function<void()> on_any_line = {});
 
   /// Why writes were last delayed or stopped. RocksDB 7.8 gives the cause only in its log, just
   /// before it notifies the listeners.
   std::string_view stall_cause() const {
     return stall_cause_.load();
   }
+
+  rocksdb::InfoLogLevel GetInfoLogLevel() const override;
 
   void Logv(rocksdb::InfoLogLevel level, const char* format, va_list arguments) override;
 
@@ -29,6 +33,7 @@ public:
 
 private:
   const std::function<void(std::string_view)> on_warning_;
+  const std::function<void()> on_any_line_;
   std::atomic<const char*> stall_cause_ = "unknown";
 };
 

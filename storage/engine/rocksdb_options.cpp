@@ -227,7 +227,8 @@ errc disk_error_of(const rocksdb::Status& status) {
 
 rocksdb::DBOptions database_options(const rocksdb_options& options,
                                     const std::shared_ptr<rocksdb::Cache>& cache,
-                                    std::shared_ptr<rocksdb_failure_note> failures) {
+                                    std::shared_ptr<rocksdb_failure_note> failures,
+                                    std::function<void()> on_log_line) {
   rocksdb::DBOptions db;
   db.create_if_missing = options.access == store_access::write;
   db.paranoid_checks = options.access != store_access::salvage;
@@ -269,7 +270,8 @@ rocksdb::DBOptions database_options(const rocksdb_options& options,
   db.stats_dump_period_sec = 0;
   db.stats_persist_period_sec = 0;
   db.info_log_level = rocksdb::InfoLogLevel::WARN_LEVEL;
-  const auto log = std::make_shared<rocksdb_logger>(options.listener.on_warning);
+  const auto log =
+    std::make_shared<rocksdb_logger>(options.listener.on_warning, std::move(on_log_line));
   db.info_log = log;
   db.listeners.push_back(
     std::make_shared<forwarding_listener>(options.listener, log, std::move(failures)));

@@ -4,6 +4,7 @@
 #include "storage/engine/rocksdb_failure_note.hpp"
 
 #include <filesystem>
+#include <functional>
 #include <memory>
 #include <rocksdb/db.h>
 #include <string_view>
@@ -18,7 +19,8 @@ inline constexpr int l0_compaction_files = 7;
 /// Settings of the whole database; `cache` and the write buffers share the memory of `options`.
 rocksdb::DBOptions database_options(
   const rocksdb_options& options, const std::shared_ptr<rocksdb::Cache>& cache,
-  std::shared_ptr<rocksdb_failure_note> failures = std::make_shared<rocksdb_failure_note>());
+  std::shared_ptr<rocksdb_failure_note> failures = std::make_shared<rocksdb_failure_note>(),
+  std::function<void()> on_log_line = {});
 
 /// `default`, which RocksDB insists on and we leave empty, then the families in the order of their
 /// numbers.

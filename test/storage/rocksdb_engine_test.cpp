@@ -4,12 +4,16 @@
 #include "storage/engine/rocksdb_engine.hpp"
 #include "storage/engine/rocksdb_options.hpp"
 #include "test/storage/engine_machine.hpp"
+#include "test/support/deadlines.hpp"
 #include "test/support/sweep.hpp"
 
+#include <algorithm>
 #include <atomic>
 #include <csignal>
 #include <cstdio>
 #include <fstream>
+#include <functional>
+#include <future>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 #include <mutex>
@@ -170,6 +174,46 @@ TEST(rocksdb_engine, a_checkpoint_beside_batches_is_one_cut_through_all_families
     copy->latest().get(family::v2, "last", last);
     ASSERT_EQ(first, last);
   }
+}
+
+TEST(rocksdb_engine, writes_continue_during_the_compaction_of_a_range_without_recent_writes) {
+  struct writing_listener : rocksdb::EventListener {
+    void OnCompactionBegin(rocksdb::DB*, const rocksdb::CompactionJobInfo& info) override {
+      if (info.compaction_reason != rocksdb::CompactionReason::kManualCompaction || done.valid())
+        return;
+      done = std::async(std::launch::async, write);
+      has_written = done.wait_for(test::patience()) == std::future_status::ready;
+    }
+
+    std::function<void()> write;
+    std::future<void> done;
+    bool has_written = false;
+  };
+
+  const auto listener = std::make_shared<writing_listener>();
+  rocksdb_machine machine;
+  machine.options.adjust = [&](rocksdb::DBOptions& database, auto& /*families*/) {
+    database.listeners.push_back(listener);
+  };
+  const auto store = machine.open("store");
+  // Random and inline, so that `data` is too large to be rewritten as a whole.
+  std::mt19937 random{1};
+  const auto batch = store->make_batch();
+  for (int i = 0; i < 10'000; ++i) {
+    std::string value(400, 0);
+    std::ranges::generate(value, [&] { return static_cast<char>(random()); });
+    batch->put_version("k" + std::to_string(i), 2, value);
+  }
+  store->write(*batch);
+  store->flush();
+  batch->clear();
+  batch->put_version("other", 3, "value");
+  listener->write = [&] { store->write(*batch); };
+
+  store->compact_keys("k", "l");
+  ASSERT_TRUE(listener->done.valid());
+  listener->done.get();
+  EXPECT_TRUE(listener->has_written);
 }
 
 TEST(rocksdb_engine, the_manifest_does_not_grow_with_the_number_of_flushes) {
