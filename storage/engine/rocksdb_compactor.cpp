@@ -138,7 +138,8 @@ void rocksdb_compactor::merge_small_l0_files() {
     const auto below = std::find_if(listing.levels.begin() + 1, listing.levels.end(),
                                     [](const auto& level) { return level.size > 0; });
     const auto rewrite_bytes = l0.size + (below == listing.levels.end() ? 0 : below->size);
-    const bool has_room = std::ssize(l0.files) + 1 < l0_compaction_files;
+    const bool has_room =
+      std::ssize(l0.files) + 1 < db_.db->GetOptions(handle).level0_file_num_compaction_trigger;
     std::vector<std::string> names;
     std::uint64_t bytes = 0;
     for (const auto& file : l0.files) { // the newest first

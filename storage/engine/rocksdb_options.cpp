@@ -113,6 +113,10 @@ private:
   std::set<std::string> stopped_;
 };
 
+/// The number of L0 files at which RocksDB compacts them into the next level: its default of four,
+/// and room for the small files that wait for their merge.
+constexpr int l0_compaction_files = 7;
+
 /// The unit in which a memtable of `data` allocates.
 constexpr std::size_t data_block_bytes = std::size_t{256} << 10;
 
@@ -200,8 +204,9 @@ rocksdb::ColumnFamilyOptions family_options(std::size_t position, const rocksdb_
     // their filters, so more files in L0 cost less than more rewrites.
     family.level0_file_num_compaction_trigger = 2 * l0_compaction_files;
     family.target_file_size_base = std::uint64_t{16} << 20;
-    family.max_bytes_for_level_base = 4 * family.write_buffer_size;
-    family.max_bytes_for_level_multiplier = 4;
+    // Each compaction of L0 rewrites the base level. If that takes until L0 is full again, the base
+    // level never moves down, and grows without limit.
+    family.max_bytes_for_level_base = 3 * family.write_buffer_size / 2;
     // Makes RocksDB use all its threads, so that `data` does not wait for a long rewrite here.
     family.soft_pending_compaction_bytes_limit = 0;
   }

@@ -12,10 +12,6 @@
 
 namespace troupe::storage {
 
-/// The number of L0 files at which RocksDB compacts them into the next level: its default of four,
-/// and room for the small files that wait for their merge.
-inline constexpr int l0_compaction_files = 7;
-
 /// Settings of the whole database; `cache` and the write buffers share the memory of `options`.
 rocksdb::DBOptions database_options(
   const rocksdb_options& options, const std::shared_ptr<rocksdb::Cache>& cache,
