@@ -10,7 +10,7 @@ namespace {
 
 /// Null unless the line reports a write stall.
 const char* stall_cause_in(std::string_view format) {
-  const auto has = [&](std::string_view part) { return format.find(part) != format.npos; };
+  const auto has = [&](std::string_view part) { return format.contains(part); };
   if (!has("Stalling writes because") && !has("Stopping writes because"))
     return nullptr;
   if (has("immutable memtables"))
@@ -20,7 +20,7 @@ const char* stall_cause_in(std::string_view format) {
 
 /// RocksDB 9 warns whenever it opens a table file that RocksDB 7 wrote. It reads the file well.
 bool is_harmless(std::string_view format) {
-  return format.find("Tail prefetch size") != std::string_view::npos;
+  return format.contains("Tail prefetch size");
 }
 
 } // namespace
