@@ -7,6 +7,8 @@
 #include <cstddef>
 #include <cstdint>
 #include <functional>
+#include <span>
+#include <string_view>
 
 namespace troupe::mvcc {
 
@@ -42,6 +44,11 @@ public:
 
   /// Reads the event of a record. @returns compacted if its value has been removed.
   virtual errc read_event(troupe::revision at, const event_record& record, event& result) const = 0;
+
+  /// Shows the versions of `keys`, which ascend, as of `at`, until `show` returns false. Stops
+  /// silently at a key that is missing or compacted.
+  virtual void visit_known(std::span<const std::string_view> keys, std::int64_t at,
+                           const std::function<bool(key_value&&)>& show) const = 0;
 
   /// Finds the revisions from `first` on that may have events of `keys`, without reading the
   /// history. The result holds from `events_floor()` on, as of the end of the call.

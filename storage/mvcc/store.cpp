@@ -341,6 +341,12 @@ public:
     return errc::none;
   }
 
+  void visit_known(std::span<const std::string_view> keys, std::int64_t at,
+                   const std::function<bool(key_value&&)>& show) const override {
+    of_.engine.latest().visit_known(
+      keys, at, true, [&](auto key, auto version) { return show(decode_version(key, version)); });
+  }
+
   range_changes changes_of(const key_range& keys, std::int64_t first,
                            std::size_t max_work) const override {
     auto found =
@@ -360,14 +366,7 @@ public:
       return errc::none;
     }
     if (!record.replaced.empty()) {
-      key_head head;
-      const auto skip = decode_head(record.replaced, head);
-      e.kv = {std::string{record.key},
-              std::string{record.replaced.substr(skip)},
-              head.create_revision,
-              head.mod_revision,
-              head.version,
-              head.lease};
+      e.kv = decode_version(record.key, record.replaced);
       return errc::none;
     }
     std::optional<key_value> found;
@@ -381,6 +380,14 @@ public:
   }
 
 private:
+  static key_value decode_version(std::string_view key, std::string_view version) {
+    key_head head;
+    const auto skip = decode_head(version, head);
+    return {std::string{key},     std::string{version.substr(skip)},
+            head.create_revision, head.mod_revision,
+            head.version,         head.lease};
+  }
+
   const state& of_;
   committed below_;
   // In this order: the floor is read before the revision.

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <optional>
+#include <ranges>
 #include <string_view>
 #include <unordered_map>
 #include <utility>
@@ -20,6 +21,9 @@ constexpr std::size_t bytes_per_work = 512;
 
 /// Reading this many versions costs less than starting a scan.
 constexpr std::size_t min_versions = 16;
+
+/// For fewer values, lookups are cheaper than an iterator.
+constexpr std::size_t min_prefetched = 64;
 
 constexpr std::int64_t short_scan_revisions = 64;
 constexpr std::int64_t large_transaction_events = 1000;
@@ -146,6 +150,7 @@ std::shared_ptr<const event_batch> history_core::collect(const history_query& qu
   const auto block_bytes = limits_.block_bytes / (changes.is_complete ? small_block_divisor : 1);
   const auto work_limit = work_ + limits_.turn_work;
   const bool previous = query.interest.previous;
+  const bool is_plain = query.encoded_only && !previous;
   auto previous_room = limits_.max_previous_bytes;
   part_limit limit{query.window.max_bytes};
   auto from = changes.next(batch->first);
@@ -156,8 +161,11 @@ std::shared_ptr<const event_batch> history_core::collect(const history_query& qu
     if (block == nullptr && !changes.is_complete && from > batch->first
         && batch->last - from > short_scan_revisions)
       break;
-    if (block == nullptr)
+    if (block == nullptr) {
       block = load_block(from, block_bytes, snapshot);
+      if (block != nullptr && is_plain && query.interest.puts)
+        prefetch(*block, query, snapshot);
+    }
     if (block == nullptr)
       return nullptr;
     bool is_compacted = false;
@@ -169,6 +177,13 @@ std::shared_ptr<const event_batch> history_core::collect(const history_query& qu
       if (main > batch->last || !limit.admits(main)) {
         batch->last = std::min(batch->last, main - 1);
         return false;
+      }
+      if (const auto* encoded = is_plain ? block->events.find_encoding(position) : nullptr) {
+        auto& put = batch->events.emplace_back();
+        put.change.at = block->events.revision_of(position);
+        put.encoded = *encoded;
+        limit.add(put, previous);
+        return true;
       }
       const auto* event = event_at(block->events, position, previous, previous_room, snapshot);
       is_compacted = event == nullptr;
@@ -218,6 +233,33 @@ history_core::cached_block* history_core::load_block(std::int64_t first, std::si
   const auto added = blocks_.insert(blocks_.end(), std::move(block));
   blocks_by_last_.emplace(added->last, added);
   return &*added;
+}
+
+// One pass in key order costs a fraction of a lookup per event. It is bounded, because the values
+// may be large and are needed in another order.
+void history_core::prefetch(cached_block& block, const history_query& query,
+                            const mvcc::snapshot& snapshot) {
+  auto& events = block.events;
+  const auto puts = events.final_puts(query.interest.keys, block.first, query.window.last);
+  if (puts.size() < min_prefetched)
+    return;
+  const auto keys = puts | std::views::transform([&](auto i) { return events.record_of(i).key; })
+                    | std::ranges::to<std::vector>();
+  const auto bytes_before = events.bytes();
+  const auto room = std::min(limits_.cache_bytes / 8, 4 * query.window.max_bytes);
+  auto next = puts.begin();
+  // What is missing or compacted is left to `event_at`, which reports it.
+  snapshot.visit_known(keys, block.last, [&](mvcc::key_value&& kv) {
+    const auto at = events.revision_of(*next);
+    if (kv.mod_revision != at.main)
+      return false;
+    events.store_encoding(*next++, encode_event({mvcc::event::type::put, at, std::move(kv)}));
+    ++events_read_;
+    work_ += version_work;
+    return events.bytes() < bytes_before + room;
+  });
+  bytes_ += events.bytes() - bytes_before;
+  work_ += (events.bytes() - bytes_before) / bytes_per_work;
 }
 
 const batch_event* history_core::event_at(key_block& block, std::uint32_t position, bool previous,

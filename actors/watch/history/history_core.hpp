@@ -122,6 +122,8 @@ private:
                            const mvcc::snapshot& snapshot);
   const batch_event* event_at(key_block& block, std::uint32_t position, bool previous,
                               std::size_t& previous_room, const mvcc::snapshot& snapshot);
+  /// Reads the encodings of a new block ahead for the query.
+  void prefetch(cached_block& block, const history_query& query, const mvcc::snapshot& snapshot);
   void erase(std::list<cached_block>::iterator block);
   bool is_full() const;
   void evict(std::int64_t floor);

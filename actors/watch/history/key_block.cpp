@@ -60,6 +60,20 @@ void key_block::visit(const watch_interest& interest, std::int64_t first,
   }
 }
 
+std::vector<std::uint32_t> key_block::final_puts(const mvcc::key_range& keys, std::int64_t first,
+                                                 std::int64_t last) const {
+  std::vector<std::uint32_t> result;
+  for (auto i = by_key_.begin(); i != by_key_.end(); ++i) {
+    const auto record = record_of(*i);
+    const auto main = entries_[*i].at.main;
+    if (keys.contains(record.key) && record.kind != mvcc::event_record::type::deletion
+        && first <= main && main <= last
+        && (i + 1 == by_key_.end() || record_of(i[1]).key != record.key))
+      result.push_back(*i);
+  }
+  return result;
+}
+
 mvcc::event_record key_block::record_of(std::uint32_t position) const {
   const auto& x = entries_[position];
   const auto* key = text_.data() + x.offset;
@@ -84,14 +98,26 @@ const batch_event& key_block::store_value(std::uint32_t position, batch_event ev
   return values_.insert_or_assign(position, std::move(event)).first->second;
 }
 
+const blob* key_block::find_encoding(std::uint32_t position) const {
+  return encodings_.empty() || encodings_[position].empty() ? nullptr : &encodings_[position];
+}
+
+void key_block::store_encoding(std::uint32_t position, blob encoded) {
+  constexpr std::size_t owner_bytes = 48;
+  encodings_.resize(entries_.size());
+  value_bytes_ += encoded.size() + owner_bytes;
+  encodings_[position] = std::move(encoded);
+}
+
 void key_block::drop_values() {
+  encodings_ = std::vector<blob>{};
   values_.clear();
   value_bytes_ = 0;
 }
 
 std::size_t key_block::bytes() const {
   return (2 * sizeof(*this)) + (entries_.size() * (sizeof(entry) + sizeof(std::uint32_t)))
-         + text_.size() + value_bytes_;
+         + (encodings_.size() * sizeof(blob)) + text_.size() + value_bytes_;
 }
 
 } // namespace troupe::watch

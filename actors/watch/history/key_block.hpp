@@ -25,6 +25,11 @@ public:
   void visit(const watch_interest& interest, std::int64_t first,
              const std::function<bool(std::uint32_t position)>& show) const;
 
+  /// Returns the puts of `keys` from revision `first` to `last` that no later event of the block
+  /// replaces, ordered by key.
+  std::vector<std::uint32_t> final_puts(const mvcc::key_range& keys, std::int64_t first,
+                                        std::int64_t last) const;
+
   revision revision_of(std::uint32_t position) const {
     return entries_[position].at;
   }
@@ -41,6 +46,9 @@ public:
   /// The same for the previous event of the same key.
   const batch_event* find_value_before(std::uint32_t position) const;
   const batch_event& store_value(std::uint32_t position, batch_event event);
+  /// The same for the encoding of a put alone, which takes a third of the memory.
+  const blob* find_encoding(std::uint32_t position) const;
+  void store_encoding(std::uint32_t position, blob encoded);
   void drop_values();
 
   std::size_t bytes() const;
@@ -62,6 +70,8 @@ private:
   /// Positions, ordered by key and then by revision.
   std::vector<std::uint32_t> by_key_;
   std::unordered_map<std::uint32_t, batch_event> values_;
+  /// By position; empty if none is stored.
+  std::vector<blob> encodings_;
   std::size_t value_bytes_ = 0;
 };
 

@@ -103,6 +103,29 @@ struct resumed_watches : testing::Test {
   std::list<resumed> watches;
 };
 
+TEST_F(resumed_watches, values_that_are_read_ahead_are_those_of_their_revisions) {
+  for (int round = 0; round < 5; ++round) {
+    const auto txn = store.begin();
+    for (int i = round; i < 600; i += round + 1)
+      txn->put("key/" + std::to_string(i * 7 % 600), std::string(1 + (i * 3), 'a' + round), {},
+               false);
+    txn->delete_range(mvcc::key_range::with_prefix("key/1" + std::to_string(round)));
+  }
+  commit();
+  for (const auto& [prefix, last] : {std::pair{"key/", 6}, {"key/", 3}, {"key/2", 6}}) {
+    for (const std::size_t max_bytes : {4096, 1 << 20}) {
+      history_core core{store, {.max_versions = 1}};
+      auto& x = resume(prefix, 2);
+      x.query.encoded_only = true;
+      x.query.window = {2, last, max_bytes};
+      const auto expected = plain_scan(x.query);
+      finish(core);
+      EXPECT_EQ(x.encoded, expected);
+      EXPECT_EQ(core.events_read(), expected.size()) << "each is read once, and no other";
+    }
+  }
+}
+
 TEST_F(resumed_watches, unchanged_keys_and_ranges_read_no_event) {
   for (int i = 0; i < 1000; ++i)
     put("once_busy/" + std::to_string(i % 3));
