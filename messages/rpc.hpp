@@ -47,6 +47,11 @@ struct call_metadata {
   resolved_user user = {};
   /// The client's gRPC library sends a call that this member refuses to another endpoint.
   bool resends_refused_calls = false;
+  /// The client reopens a watch stream that ends with errc::not_serving at another endpoint.
+  bool moves_watches = false;
+  /// The call has waited for a connection that the `reconnect_gate` delayed. So no other endpoint
+  /// of the client would take it.
+  bool has_returned = false;
 };
 
 /// Something a client did. Order is kept per call.

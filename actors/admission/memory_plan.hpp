@@ -101,4 +101,13 @@ constexpr std::uint64_t member_budget_within(std::uint64_t limit, std::uint64_t 
   return std::max(std::min(max_member_budget(limit), preferred), min_member_budget);
 }
 
+/// Connections and watches are outside the budget. Each may take half of the process's `memory`.
+constexpr std::size_t max_connections(std::uint64_t memory) {
+  return memory / 2 / (std::size_t{32} << 10);
+}
+
+constexpr std::int64_t max_watches(std::uint64_t memory) {
+  return static_cast<std::int64_t>(memory / 2 / 512);
+}
+
 } // namespace troupe::memory_plan

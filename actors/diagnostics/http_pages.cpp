@@ -16,7 +16,8 @@ namespace troupe::service {
 
 namespace {
 
-page_view view_of(const metrics::node_counters& counters) {
+page_view view_of(const metrics::node_metrics& metrics) {
+  const auto& counters = *metrics.counters();
   const auto cause = static_cast<health_cause>(counters.health.cause.value());
   return {.has_leader = counters.raft.leader.value() != 0,
           .is_learner = counters.raft.learner.value() != 0,
@@ -24,7 +25,8 @@ page_view view_of(const metrics::node_counters& counters) {
           .corrupt = counters.alarms.corrupt.value() != 0,
           .other_alarm = counters.alarms.other.value() != 0,
           .waits_for_state = counters.maintenance.quarantined.value() != 0,
-          .degradation = counters.health.refusing.value() != 0 ? explanation_of(cause) : ""};
+          .degradation = counters.health.refusing.value() != 0 ? explanation_of(cause) : "",
+          .is_full = metrics.rejects_connections()};
 }
 
 /// Logs the outcome of a /health request in etcd's wording.
@@ -148,7 +150,7 @@ http_pages_behavior(http_pages_actor::stateful_pointer<http_pages_state> self,
       if (host.console.core && request.path.starts_with(console_prefix))
         return pass_to_console(self, request);
       page_output out;
-      host.core.on(request, view_of(*host.metrics->counters()), host.time->now(), out);
+      host.core.on(request, view_of(*host.metrics), host.time->now(), out);
       host.carry_out(std::move(out));
     },
     [=](const rpc_answers& answers) {

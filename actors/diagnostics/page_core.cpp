@@ -20,6 +20,7 @@ constexpr std::string_view data_corruption = "data_corruption";
 constexpr std::string_view serializable_read = "serializable_read";
 constexpr std::string_view linearizable_read = "linearizable_read";
 constexpr std::string_view non_learner = "non_learner";
+constexpr std::string_view connection_limit = "connection_limit";
 
 constexpr std::array livez_checks = {serializable_read};
 constexpr std::array readyz_checks = {data_corruption, serializable_read, linearizable_read,
@@ -79,6 +80,8 @@ std::string judge(std::string_view check, const page_view& view) {
     return "alarm activated: CORRUPT";
   if (check == non_learner && view.is_learner)
     return "not supported for learner";
+  if (check == connection_limit && view.is_full)
+    return "too many client connections";
   return {};
 }
 
@@ -187,6 +190,9 @@ void page_core::checks(kind what, std::optional<std::string_view> name, const ht
     std::ranges::for_each(livez_checks, add);
   else
     std::ranges::for_each(readyz_checks, add);
+  // A full member stays ready: it still votes, and an unready one would block a rollout.
+  if (what == kind::readyz && config_.is_relay)
+    add(connection_limit);
   if (name && opened.checks.empty())
     out.responses.push_back(not_found(request.call));
   else

@@ -28,6 +28,8 @@ struct page_view {
   bool waits_for_state = false;
   /// Why the member refuses writes; empty if it does not.
   std::string_view degradation = {};
+  /// New client connections are rejected.
+  bool is_full = false;
 };
 
 struct page_config {

@@ -92,6 +92,7 @@ private:
   void hand_on(http_request&& request);
   void send_to_gateway(http_request&& request);
   void grant_accepts();
+  void reject(caf::io::connection_handle connection);
   void write_logs();
 
   broker_pointer self_;
@@ -113,7 +114,7 @@ private:
   time_point drain_deadline_ = time_point::max();
   /// RLIMIT_NOFILE allows fewer connections than were configured.
   bool limited_by_descriptors_ = false;
-  bool at_connection_limit_ = false;
+  bool awaits_idle_connection_ = false;
 };
 
 struct edge_state {
@@ -139,6 +140,8 @@ edge_host::edge_host(broker_pointer self, const edge_config& config, const edge_
     limited_by_descriptors_ = fitting / config_.edges < config_.max_connections;
     config_.max_connections = std::min(config_.max_connections, fitting / config_.edges);
   }
+  if (!config_.closes_idle_connections)
+    parts_.counters->connections_limit.set(config_.max_connections);
   if (config_.certificates) {
     tls_workers_ = spawn_tls_workers(caf::actor_cast<caf::actor>(self_), config_.tls_workers,
                                      config_.certificates);
@@ -165,7 +168,7 @@ void edge_host::tick_by(time_point now, time_point deadline) {
 void edge_host::follow_deadlines(time_point now) {
   parts_.counters->request_bytes_held.set(sockets_.shared().requests
                                           + *sockets_.shared().under_way);
-  const auto deadline = at_connection_limit_ ? now : sockets_.idle_until(now);
+  const auto deadline = awaits_idle_connection_ ? now : sockets_.idle_until(now);
   tick_by(now, config_.certificates ? std::min(deadline, next_certificate_check_) : deadline);
 }
 
@@ -177,25 +180,32 @@ void edge_host::serve() {
 void edge_host::grant_accepts() {
   if (sockets_.is_draining() || !entrance_.is_open())
     return;
-  auto room = config_.max_connections - std::min(config_.max_connections, sockets_.size());
-  if (room == 0 && config_.closes_idle_connections) {
+  auto room = config_.accepts_per_tick;
+  if (config_.closes_idle_connections) {
+    room = config_.max_connections - std::min(config_.max_connections, sockets_.size());
     // A new connection gets time for its first request.
-    room = sockets_.cut_idle(config_.max_connections / 4, parts_.clock->now() - 2 * config_.tick);
+    if (room == 0)
+      room = sockets_.cut_idle(config_.max_connections / 4, parts_.clock->now() - 2 * config_.tick);
+    awaits_idle_connection_ = room == 0;
   }
-  if (room == 0)
-    parts_.counters->accept_pauses.add(1);
-  const bool was_at_limit = std::exchange(at_connection_limit_, room == 0);
-  if (at_connection_limit_ && !was_at_limit)
-    log::warn(limited_by_descriptors_
-                ? "paused accepting client connections: too many open files; raise RLIMIT_NOFILE"
-                : "paused accepting client connections: connection limit reached",
-              {{"connections", sockets_.size()}, {"limit", config_.max_connections}});
   entrance_.admit(std::min(room, config_.accepts_per_tick));
+}
+
+void edge_host::reject(caf::io::connection_handle connection) {
+  self_->close(connection);
+  parts_.counters->connections_rejected.add(1);
+  log::warn(limited_by_descriptors_
+              ? "rejected client connections: too many open files; raise RLIMIT_NOFILE"
+              : "rejected client connections: too many for this memory; add memory or relays",
+            {{"limit", config_.max_connections * config_.edges}});
 }
 
 void edge_host::on(const caf::io::new_connection_msg& msg) {
   const auto now = parts_.clock->now();
-  sockets_.add(msg.handle, entrance_.mode_of(msg.source), now);
+  if (sockets_.size() >= config_.max_connections && !config_.closes_idle_connections)
+    reject(msg.handle);
+  else
+    sockets_.add(msg.handle, entrance_.mode_of(msg.source), now);
   entrance_.count_in();
   // Only a tick grants further accepts.
   tick_by(now, now);

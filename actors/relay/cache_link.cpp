@@ -53,6 +53,7 @@ void cache_link::start(const cache_calls& calls) {
       options.metadata.emplace_back(relay_path_key, check.caller->relay_path);
     checks_[check.id] = callers_.call(
       check.request, std::move(options), [this, id = check.id](const auto&, const auto& response) {
+        source_.note_term(response.header().raft_term());
         source_.request_revision(response.header().revision());
         caf::anon_send(actor_, cache_check_done{id, response.header()});
         checks_.erase(std::uint64_t{id});

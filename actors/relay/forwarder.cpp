@@ -58,13 +58,13 @@ bool is_long_lived(rpc_method method) {
 }
 
 /// Field 1 of every response is its header. It is usually first, and then only it is parsed.
-std::int64_t revision_of(const blob& response) {
+pb::ResponseHeader header_of(const blob& response) {
   const auto bytes = response.view();
   const bool is_first = bytes.size() >= 2 && bytes[0] == '\x0a' && (bytes[1] & 0x80) == 0;
   pb::CompactionResponse header_only;
   connection::parse(is_first ? response.slice(0, 2 + static_cast<std::size_t>(bytes[1])) : response,
                     header_only);
-  return header_only.header().revision();
+  return header_only.header();
 }
 
 blob with_client_urls(const blob& member_list, const std::vector<std::string>& urls) {
@@ -269,8 +269,7 @@ void forwarder::on_response(call_id id, const clients::call_status& status, cons
   answer.only_read = call.is_read;
   if (call.window != nullptr)
     call.window->note_response(response.size());
-  if (const auto revision = revision_of(response); revision > 0)
-    handlers_.on_revision(revision);
+  handlers_.on_header(header_of(response));
   if (pb::CompactionRequest request;
       call.start.method == rpc_method::kv_compact && connection::parse(call.start.body, request))
     handlers_.on_compaction(request.revision());

@@ -41,8 +41,8 @@ struct forwarder_config {
 
 /// None may be empty. The first two are called before the client gets the response.
 struct forwarder_handlers {
-  /// Takes the header revision of a response.
-  std::function<void(std::int64_t revision)> on_revision;
+  /// Takes the header of a response.
+  std::function<void(const etcdserverpb::ResponseHeader& header)> on_header;
   std::function<void(std::int64_t revision)> on_compaction;
   std::function<void(std::vector<rpc_answer>&& answers)> send;
 };

@@ -4,6 +4,7 @@
 #include "actors/client/transport/connection.hpp"
 #include "actors/grpc/status_table.hpp"
 #include "actors/relay/relay_path.hpp"
+#include "actors/watch/health_refusal.hpp"
 #include "messages/proto/rpc.pb.h"
 
 #include <algorithm>
@@ -30,10 +31,12 @@ with_safe_token(std::shared_ptr<const call_metadata> metadata) {
 }
 
 /// Go's client shows only two kinds of errors: "no leader", and those that it does not retry.
-rpc_answer refuse_leader_watch(call_id call, const std::string& problem) {
+rpc_answer refuse_leader_watch(const call_event& opening, const std::string& problem) {
+  const auto call = opening.call;
   const auto cause = cause_of(problem);
   if (cause != errc::user_empty && cause != errc::auth_failed && cause != errc::permission_denied)
-    return refuse_with(call, errc::no_leader);
+    return refuse_with(call,
+                       watch::has_untried_endpoint(opening) ? errc::not_serving : errc::no_leader);
   auto refusal = refuse_with(
     call, errc::unhealthy,
     std::string{clients::relay_without_access}
@@ -73,7 +76,7 @@ void relay_core::on(call_event event, relay_output& out) {
   else if (event.method != rpc_method::watch_watch)
     out.forwarded.push_back(std::move(event));
   else if (begins && event.metadata->require_leader && !problem_.empty())
-    out.answers.push_back(refuse_leader_watch(event.call, problem_));
+    out.answers.push_back(refuse_leader_watch(event, problem_));
   else if (has_watch_service_)
     out.watches.push_back(std::move(event));
   else if (begins)

@@ -10,6 +10,7 @@
 #include "actors/runtime/log/log.hpp"
 #include "actors/runtime/monotonic_clock.hpp"
 #include "actors/runtime/resources/thread_defaults.hpp"
+#include "actors/runtime/resources/usable_memory.hpp"
 #include "messages/version.hpp"
 
 #include <algorithm>
@@ -187,7 +188,11 @@ void relay_parts::connect_upstream() {
   forwarder_ = std::make_shared<forwarder>(
     *callers_connection_, *endpoints_, forwarding,
     forwarder_handlers{
-      .on_revision = [this](std::int64_t revision) { feed_->note_revision(revision); },
+      .on_header =
+        [this](const etcdserverpb::ResponseHeader& header) {
+          feed_->note_revision(header.revision());
+          feed_->note_term(header.raft_term());
+        },
       .on_compaction = [this](std::int64_t revision) { feed_->note_compaction(revision); },
       .send = [this](std::vector<rpc_answer>&& answers) { router_.send(std::move(answers)); }});
 
@@ -298,6 +303,8 @@ void relay_parts::on_ready(const feed_actors& source) {
                   .progress_interval = config_.watch_progress_notify_interval,
                   .seed = draw_seed(),
                   .gateway_edge = gateway_edge};
+  host->config.limits.max_watches = memory_plan::max_watches(usable_memory());
+  host->config.limits.upstream_term = source.term;
   host->config.limits.budget = output_;
   host->config.limits.auth = auth_epoch_;
   host->config.limits.authority = authority_->handle();

@@ -12,17 +12,16 @@
 
 namespace troupe::watch {
 
-compact_actor::compact_actor(caf::actor_config& config) : caf::monitorable_actor(config) {
+compact_actor::compact_actor(caf::actor_config& config) : caf::abstract_actor(config) {
   setf(is_compact_flag);
   inbox_.try_block();
 }
 
-compact_actor* compact_actor::try_claim(caf::abstract_actor* actor) {
-  auto* result = actor->getf(is_compact_flag) ? static_cast<compact_actor*>(actor) : nullptr;
-  if (result == nullptr || !result->inbox_.try_unblock())
-    return nullptr;
-  result->intrusive_ptr_add_ref_impl();
-  return result;
+bool compact_actor::try_claim() {
+  if (!inbox_.try_unblock())
+    return false;
+  intrusive_ptr_add_ref_impl();
+  return true;
 }
 
 void compact_actor::enqueue(caf::mailbox_element_ptr message, caf::execution_unit* context) {
@@ -41,19 +40,18 @@ void compact_actor::enqueue(caf::mailbox_element_ptr message, caf::execution_uni
     home_system().scheduler().enqueue(this);
 }
 
-caf::resumable::resume_result compact_actor::resume(caf::execution_unit* context,
+caf::resumable::resume_result compact_actor::resume(caf::execution_unit*,
                                                     std::size_t max_messages) {
   auto result = resume_later;
   // The mailbox of a scheduled actor is not empty.
   for (; max_messages > 0 && result == resume_later; --max_messages)
-    result = resume_with(std::as_const(*next_message()).content(), context);
+    result = resume_with(std::as_const(*next_message()).content());
   return result;
 }
 
-caf::resumable::resume_result compact_actor::resume_with(const caf::type_erased_tuple& content,
-                                                         caf::execution_unit* context) {
-  if (auto reason = consume(content)) {
-    terminate(std::move(*reason), context);
+caf::resumable::resume_result compact_actor::resume_with(const caf::type_erased_tuple& content) {
+  if (!consume(content)) {
+    terminate();
     return done;
   }
   return fetched_ == nullptr && inbox_.try_block() ? awaiting_message : resume_later;
@@ -72,37 +70,55 @@ caf::mailbox_element_ptr compact_actor::next_message() {
   return oldest;
 }
 
-std::optional<caf::error> compact_actor::consume(const caf::type_erased_tuple& content) {
+bool compact_actor::consume(const caf::type_erased_tuple& content) {
   try {
     if (dispatch(content))
-      return getf(is_shutting_down_flag) ? std::optional{caf::error{}} : std::nullopt;
+      return !getf(is_shutting_down_flag);
     ensure(content.match_elements<caf::exit_msg>(), "an actor gets only messages of its interface");
     const auto& reason = content.get_as<caf::exit_msg>(0).reason;
-    if (!reason)
-      return std::nullopt; // a linked actor has ended normally
-    if (reason != caf::exit_reason::kill)
+    if (reason && reason != caf::exit_reason::kill)
       on_exit_request();
-    return reason;
+    return !reason;
   } catch (...) {
     auto thrown = std::current_exception();
-    auto reason = failure_of(thrown);
-    on_failure(reason);
-    return reason;
+    on_failure(failure_of(thrown));
+    return false;
   }
 }
 
-void compact_actor::terminate(caf::error reason, caf::execution_unit* context) {
+void compact_actor::terminate() {
+  setf(is_cleaned_up_flag);
   destroy_state();
   inbox_.close();
   while (fetched_ != nullptr)
     next_message();
-  cleanup(std::move(reason), context);
   unregister_from_system();
 }
 
 void compact_actor::on_destroy() {
   if (!getf(is_cleaned_up_flag))
-    terminate(caf::exit_reason::unreachable, nullptr);
+    terminate();
+}
+
+void compact_actor::attach(caf::attachable_ptr) {
+  ensure(false, "a compact actor is not linked or monitored");
+}
+
+std::size_t compact_actor::detach(const caf::attachable::token&) {
+  return 0;
+}
+
+void compact_actor::add_link(caf::abstract_actor*) {
+  attach(nullptr);
+}
+
+bool compact_actor::add_backlink(caf::abstract_actor*) {
+  attach(nullptr);
+  return false;
+}
+
+bool compact_actor::remove_backlink(caf::abstract_actor*) {
+  return false;
 }
 
 void compact_actor::intrusive_ptr_add_ref_impl() {

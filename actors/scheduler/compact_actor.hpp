@@ -2,30 +2,30 @@
 
 #include "actors/scheduler/opt_in.hpp"
 
+#include <caf/abstract_actor.hpp>
 #include <caf/actor_cast.hpp>
 #include <caf/actor_config.hpp>
 #include <caf/actor_system.hpp>
 #include <caf/intrusive/lifo_inbox.hpp>
 #include <caf/mailbox_element.hpp>
 #include <caf/make_actor.hpp>
-#include <caf/monitorable_actor.hpp>
 #include <caf/resumable.hpp>
 #include <caf/typed_actor.hpp>
 #include <cstddef>
-#include <optional>
+#include <memory>
 #include <typeinfo>
 #include <utility>
 
 namespace troupe::watch {
 
 /// A CAF actor for one-way messages, of which a node may have millions. It has an id, a mailbox and
-/// typed handles, can be linked and monitored, and runs on the scheduler or inline. It omits what
-/// makes an event-based actor five times as large: requests, priorities, timeouts, streams and a
-/// behavior stack. A request fails with `sec::unexpected_message`.
+/// typed handles, and runs on the scheduler or inline. It omits what makes an event-based actor ten
+/// times as large: requests, links, monitors, priorities, timeouts, streams and a behavior stack. A
+/// request fails with `sec::unexpected_message`, and a link or monitor breaks an invariant.
 ///
 /// Its handlers must keep the promise of `inlining::set_class`. It ends by `quit`, an exit message
 /// or an exception, or when its last handle is destroyed.
-class compact_actor : public caf::monitorable_actor,
+class compact_actor : public caf::abstract_actor,
                       public caf::resumable,
                       public inlining::inline_job {
 public:
@@ -46,18 +46,29 @@ public:
     return caf::actor_cast<Handle>(ctrl());
   }
 
-  /// If `actor` is an idle compact actor, marks it as scheduled and returns it with a new
-  /// reference; else returns null. The caller must then call `resume_with`. Together the two are a
-  /// send that allocates nothing: later messages wait in the mailbox.
-  static compact_actor* try_claim(caf::abstract_actor* actor);
+  /// Returns null if `actor` is of another kind.
+  static compact_actor* from(caf::abstract_actor* actor) {
+    return actor->getf(is_compact_flag) ? static_cast<compact_actor*>(actor) : nullptr;
+  }
+
+  /// If the actor is idle, marks it as scheduled, adds a reference and returns true. The caller
+  /// must then call `resume_with`. Together the two are a send that allocates nothing: later
+  /// messages wait in the mailbox.
+  bool try_claim();
 
   /// Like `resume` for one message, which is `content`.
-  resume_result resume_with(const caf::type_erased_tuple& content, caf::execution_unit* context);
+  resume_result resume_with(const caf::type_erased_tuple& content);
 
-  using caf::monitorable_actor::enqueue;
+  using caf::abstract_actor::enqueue;
   void enqueue(caf::mailbox_element_ptr message, caf::execution_unit* context) override;
   resume_result resume(caf::execution_unit* context, std::size_t max_messages) override;
   void on_destroy() override;
+  void attach(caf::attachable_ptr) final;
+  std::size_t detach(const caf::attachable::token&) final;
+  void add_link(caf::abstract_actor*) final;
+  void remove_link(caf::abstract_actor*) final {}
+  bool add_backlink(caf::abstract_actor*) final;
+  bool remove_backlink(caf::abstract_actor*) final;
   void intrusive_ptr_add_ref_impl() final;
   void intrusive_ptr_release_impl() final;
 
@@ -83,9 +94,9 @@ private:
 
   /// Returns the oldest message, or null.
   caf::mailbox_element_ptr next_message();
-  /// Returns the exit reason if the message ends the actor.
-  std::optional<caf::error> consume(const caf::type_erased_tuple& content);
-  void terminate(caf::error reason, caf::execution_unit* context);
+  /// Returns false if the message ends the actor.
+  bool consume(const caf::type_erased_tuple& content);
+  void terminate();
 
   /// Unbounded, like every mailbox: senders limit what they have in flight.
   caf::intrusive::lifo_inbox<inbox_policy> inbox_;
@@ -98,7 +109,7 @@ class typed_compact_actor;
 
 /// Implements a typed interface with a `State`, which is destroyed when the actor ends. It has:
 /// - a constructor that takes the actor and the arguments of `spawn`, on the spawning thread;
-/// - a static `name`, and `on(const Message&)` for each message;
+/// - `on(const Message&)` for each message;
 /// - `on_failure(reason)`, which is called when a handler has thrown;
 /// - optionally `on_exit_request()`, which is called for an exit message other than `kill`.
 template <class... Messages, class... Results, class State>
@@ -108,9 +119,12 @@ class typed_compact_actor<
 public:
   template <class... Arguments>
   explicit typed_compact_actor(caf::actor_config& config, Arguments&&... arguments)
-      : compact_actor(config), state_(std::in_place, *this, std::forward<Arguments>(arguments)...) {
+      : compact_actor(config), state_(*this, std::forward<Arguments>(arguments)...) {
     register_at_system();
   }
+
+  // NOLINTNEXTLINE(modernize-use-equals-default): a default would be deleted, because of the union.
+  ~typed_compact_actor() override {}
 
   /// Returns the handle of a new actor, which first runs when it gets a message.
   template <class... Arguments>
@@ -122,34 +136,33 @@ public:
         std::forward<Arguments>(arguments)...));
   }
 
-  const char* name() const override {
-    return State::name;
-  }
-
 protected:
   bool dispatch(const caf::type_erased_tuple& content) override {
     // CAF's own types have a number instead.
     const auto* type = content.size() == 1 ? content.type(0).second : nullptr;
     return type != nullptr
-           && ((*type == typeid(Messages) && (state_->on(content.get_as<Messages>(0)), true))
+           && ((*type == typeid(Messages) && (state_.on(content.get_as<Messages>(0)), true))
                || ...);
   }
 
   void on_exit_request() override {
-    if constexpr (requires { state_->on_exit_request(); })
-      state_->on_exit_request();
+    if constexpr (requires { state_.on_exit_request(); })
+      state_.on_exit_request();
   }
 
   void on_failure(const caf::error& reason) override {
-    state_->on_failure(reason);
+    state_.on_failure(reason);
   }
 
   void destroy_state() override {
-    state_.reset();
+    std::destroy_at(&state_);
   }
 
 private:
-  std::optional<State> state_;
+  /// Lives until `destroy_state`, which `on_destroy` calls at the latest.
+  union {
+    State state_;
+  };
 };
 
 } // namespace troupe::watch

@@ -37,7 +37,7 @@ void cursor::resume(std::int64_t from, cursor_output& out) {
 void cursor::pause(cursor_output& out) {
   if (mode_ == mode::paused || mode_ == mode::ended)
     return;
-  forget_kept();
+  catch_up_.reset();
   mode_ = mode::paused;
   out.drop = true;
 }
@@ -46,15 +46,16 @@ void cursor::on_registered(std::int64_t published, std::int64_t floor, cursor_ou
   ensure(unanswered_ > 0, "a watch hub response has a pending request");
   if (--unanswered_ > 0 || mode_ != mode::registering)
     return;
-  target_ = published;
   if (next_ == 0)
     next_ = published + 1;
-  if (next_ < floor)
+  if (next_ < floor) {
     end(errc::compacted, floor, out);
-  else if (next_ <= target_)
+  } else if (next_ <= published) {
+    catch_up_ = std::make_unique<catch_up>(catch_up{.target = published});
     read(out);
-  else
+  } else {
     mode_ = mode::live;
+  }
 }
 
 void cursor::on_live(const watch_events& live, cursor_output& out, const limits& bounds) {
@@ -63,7 +64,7 @@ void cursor::on_live(const watch_events& live, cursor_output& out, const limits&
     enroll(out);
   } else if (mode_ == mode::live) {
     deliver(live, live.batch->last, false, out);
-  } else if (mode_ == mode::reading && !must_enroll_) {
+  } else if (mode_ == mode::reading && !catch_up_->must_enroll) {
     keep(live, out, bounds);
   }
 }
@@ -76,22 +77,22 @@ void cursor::on_history(std::uint64_t request, const watch_events& events, std::
     end(error, floor, out);
     return;
   }
-  ensure(last >= next_ && last <= target_, "history events are in the requested range");
+  ensure(last >= next_ && last <= catch_up_->target, "history events are in the requested range");
   deliver(events, last, true, out);
-  if (next_ <= target_) {
+  if (next_ <= catch_up_->target) {
     read(out);
-  } else if (must_enroll_) {
+  } else if (catch_up_->must_enroll) {
     enroll(out);
   } else {
     mode_ = mode::live;
-    for (const auto& kept : kept_)
+    for (const auto& kept : catch_up_->kept)
       deliver(kept, kept.batch->last, false, out);
-    forget_kept();
+    catch_up_.reset();
   }
 }
 
 void cursor::enroll(cursor_output& out) {
-  forget_kept();
+  catch_up_.reset();
   mode_ = mode::registering;
   has_enrolled_ = true;
   ++unanswered_;
@@ -100,7 +101,7 @@ void cursor::enroll(cursor_output& out) {
 
 void cursor::read(cursor_output& out) {
   mode_ = mode::reading;
-  out.read = {++request_, next_, target_};
+  out.read = {++request_, next_, catch_up_->target};
 }
 
 void cursor::deliver(const watch_events& events, std::int64_t upto, bool from_history,
@@ -111,34 +112,28 @@ void cursor::deliver(const watch_events& events, std::int64_t upto, bool from_hi
     bool all = events[0].change.at.main >= next_;
     auto wanted = all ? events : events_from(events, next_);
     if (wanted.size() > 0)
-      out.events.push_back({std::move(wanted), upto, from_history});
+      out.events.push_back(
+        {std::move(wanted), upto, from_history, from_history && upto == catch_up_->target});
   }
   next_ = upto + 1;
 }
 
 void cursor::keep(const watch_events& live, cursor_output& out, const limits& bounds) {
   // Sent before the registration: the history has it.
-  if (live.batch->last <= target_)
+  if (live.batch->last <= catch_up_->target)
     return;
-  auto bytes = kept_bytes_ + std::max(bytes_of(live), live.batch->change_bytes / 8);
-  if (live.gap || kept_.size() == bounds.kept_batches || bytes > bounds.kept_bytes) {
-    forget_kept();
-    must_enroll_ = true;
+  auto bytes = catch_up_->kept_bytes + std::max(bytes_of(live), live.batch->change_bytes / 8);
+  if (live.gap || catch_up_->kept.size() == bounds.kept_batches || bytes > bounds.kept_bytes) {
+    *catch_up_ = {.target = catch_up_->target, .must_enroll = true};
     out.drop = true;
     return;
   }
-  kept_.push_back(live);
-  kept_bytes_ = bytes;
-}
-
-void cursor::forget_kept() {
-  kept_ = {};
-  kept_bytes_ = 0;
-  must_enroll_ = false;
+  catch_up_->kept.push_back(live);
+  catch_up_->kept_bytes = bytes;
 }
 
 void cursor::end(errc error, std::int64_t floor, cursor_output& out) {
-  forget_kept();
+  catch_up_.reset();
   mode_ = mode::ended;
   out.drop = true;
   out.ended = cursor_end{error, floor};

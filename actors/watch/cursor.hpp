@@ -6,6 +6,7 @@
 #include <boost/container/small_vector.hpp>
 #include <cstddef>
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <vector>
 
@@ -17,6 +18,8 @@ struct cursor_events {
   /// Together with what was delivered before these are all events of the watch up to this revision.
   std::int64_t upto = 0;
   bool from_history = false;
+  /// `upto` is the store's revision as of the last registration.
+  bool ends_history = false;
 };
 
 /// Why a watch is over.
@@ -100,11 +103,6 @@ public:
     return next_;
   }
 
-  /// The store's revision as of the last registration.
-  std::int64_t target() const {
-    return target_;
-  }
-
   /// Nothing lies between the cursor and the live events.
   bool live() const {
     return mode_ == mode::live;
@@ -122,26 +120,31 @@ public:
 private:
   enum class mode : std::uint8_t { paused, registering, reading, live, ended };
 
+  struct catch_up {
+    /// The store's revision as of the last registration.
+    std::int64_t target = 0;
+    /// Live events were let go, so that the history is not the end of it.
+    bool must_enroll = false;
+    std::vector<watch_events> kept = {};
+    std::size_t kept_bytes = 0;
+  };
+
   void enroll(cursor_output& out);
   void read(cursor_output& out);
   void deliver(const watch_events& events, std::int64_t upto, bool from_history,
                cursor_output& out);
   void keep(const watch_events& live, cursor_output& out, const limits& bounds);
-  void forget_kept();
   void end(errc error, std::int64_t floor, cursor_output& out);
 
   mode mode_ = mode::paused;
   bool has_enrolled_ = false;
-  /// While reading: live events were let go, so that the history is not the end of it.
-  bool must_enroll_ = false;
   /// Registrations that the hub has not answered.
-  std::uint32_t unanswered_ = 0;
-  std::int64_t next_ = 0;
-  std::int64_t target_ = 0;
+  std::uint16_t unanswered_ = 0;
   /// The newest request to the history.
-  std::uint64_t request_ = 0;
-  std::vector<watch_events> kept_;
-  std::size_t kept_bytes_ = 0;
+  std::uint32_t request_ = 0;
+  std::int64_t next_ = 0;
+  /// Null unless the mode is `reading`.
+  std::unique_ptr<catch_up> catch_up_;
 };
 
 } // namespace troupe::watch

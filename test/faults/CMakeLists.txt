@@ -24,6 +24,7 @@ troupe_python_test(faults_lease_reads SCRIPT faults_test.py
   ARGUMENTS ${troupe} --server-flag=--leader-lease-reads --long LABELS long TIMEOUT 1800)
 
 troupe_python_test(faults_peer_links SCRIPT peer_links_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS)
+troupe_python_test(faults_watch_moves SCRIPT watch_moves_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS)
 troupe_python_test(faults_priority SCRIPT priority_test.py ARGUMENTS $<TARGET_FILE:troupe> LABELS long WAITS)
 set(overload SCRIPT overload_test.py ARGUMENTS $<TARGET_FILE:troupe>)
 troupe_python_test(faults_slow_majority ${overload} SlowMajority LABELS long)

@@ -243,10 +243,8 @@ class WatchCalls:
         if twin is not None and not twin.ended_ids and all(
             watch.synced and watch.request.start_revision <= revision for watch in twin.live
         ):
-            self._send(
-                twin, self._api.WatchRequest(progress_request=self._api.WatchProgressRequest())
-            )
-            self._judge(twin, twin.expect_progress())
+            request = self._api.WatchRequest(progress_request=self._api.WatchProgressRequest())
+            self._judge(twin, twin.expect_progress(lambda: self._send(twin, request), revision))
         return True
 
     def _ask_progress_alone(self):

@@ -22,6 +22,13 @@ class WatchRecord:
         self.canceled = None
         self.faults = []
         self._open_fragment = None
+        self._progress = 0
+
+    def take_progress(self, revision):
+        reached = max(self._progress, self.events[-1][0] if self.events else 0)
+        if revision < reached:
+            self.faults.append(f"progress at {revision} after {reached}")
+        self._progress = revision
 
     def take(self, message, events):
         """`events`: those of the message in comparable form."""
@@ -31,6 +38,8 @@ class WatchRecord:
             self.faults.append(f"events out of order: {revisions}")
         if self.events and revisions[0] <= self.events[-1][0] and not self._continues(revisions[0]):
             self.faults.append(f"revision {revisions[0]} after {self.events[-1][0]}")
+        if revisions[0] <= self._progress:
+            self.faults.append(f"revision {revisions[0]} after progress at {self._progress}")
         if header < revisions[-1]:
             self.faults.append(f"header.revision {header} below event {revisions[-1]}")
         self._check_fragment(message)
@@ -93,6 +102,9 @@ class WatchInbox:
                 record.take(message, events)
         else:
             self.progress.append(control)
+            if message.watch_id == -1:
+                for record in self._open.values():
+                    record.take_progress(message.header.revision)
 
     def _take_created(self, message):
         if message.canceled:

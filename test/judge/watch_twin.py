@@ -171,7 +171,7 @@ class WatchTwin:
         self.takes_requests = True
         self.ended_ids = set()  # of watches that a compaction ended
         self._answered = 0
-        self._progress = 0
+        self._has_asked = False
 
     def both(self, predicate):
         """Differences if `predicate(inbox)` does not come true for both."""
@@ -212,9 +212,14 @@ class WatchTwin:
         )
         return found or self._compare(*(record.canceled for record in watch.records))
 
-    def expect_progress(self):
-        self._progress += 1
-        found = self.both(lambda inbox: len(inbox.progress) >= self._progress)
+    def expect_progress(self, send, revision):
+        """Calls `send`, which asks for progress. Afterwards Troupe also reports new revisions unasked."""
+        self._has_asked = True
+        before = {id(inbox): len(inbox.progress) for inbox in self.inboxes}
+        send()
+        found = self.both(
+            lambda inbox: any(each.header.revision >= revision for each in inbox.progress[before[id(inbox)] :])
+        )
         return found or self._compare(*(inbox.progress[-1] for inbox in self.inboxes))
 
     def settle(self, history, revision):
@@ -242,7 +247,7 @@ class WatchTwin:
     def stray_differences(self):
         """What came for no live watch, and control answers that nobody asked for."""
         found = []
-        for name in ("stray", "progress", "created"):
+        for name in ("stray", "created") if self._has_asked else ("stray", "progress", "created"):
             left, right = (len(getattr(inbox, name)) for inbox in self.inboxes)
             if left != right or (name == "stray" and left):
                 shown = (getattr(inbox, name)[:3] for inbox in self.inboxes)

@@ -50,6 +50,10 @@ def unsent(used):
     return {"troupe_client_unsent_bytes": used, "troupe_client_unsent_limit_bytes": 100}
 
 
+def connections(count, limit):
+    return {'troupe_edge_connections{edge="0"}': count, 'troupe_edge_connections_limit{edge="0"}': limit}
+
+
 def disk(size, available, store):
     return {"troupe_disk_size_bytes": size, "troupe_disk_available_bytes": available,
             "etcd_mvcc_db_total_size_in_bytes": store}
@@ -151,6 +155,7 @@ CASES = {
         {RESIDENT: 500 * MIB, WATCHERS: 100_000, **BUDGET, **RELAY},
         {RESIDENT: 500 * MIB, WATCHERS: 10, **BUDGET},  # a member
     ],
+    "TroupeConnectionsNearLimit": [Firing(connections(90, 100), "90%"), connections(70, 100), connections(90, 0)],
     "TroupeUnsentOutputHigh": [Firing(unsent(75), "75%"), unsent(60), unsent("0x18 100 100")],
     "TroupeCertificateExpiresSoon": [
         Firing({CLIENT_EXPIRY: NOW + 13 * DAY, PEER_EXPIRY: NOW + 15 * DAY}, "13d 0h 0m 0s", CLIENT_FILE),

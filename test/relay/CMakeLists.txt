@@ -4,6 +4,8 @@ troupe_python_test(relay_checker SCRIPT checker_test.py ARGUMENTS $<TARGET_FILE:
 troupe_python_test(relay_command SCRIPT command_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS)
 troupe_python_test(relay_cycles SCRIPT cycles_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS COST 10)
 troupe_python_test(relay_forwarding SCRIPT forwarding_test.py ARGUMENTS $<TARGET_FILE:troupe> COST 10)
+troupe_python_test(relay_full SCRIPT full_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS)
+troupe_python_test(relay_terms SCRIPT terms_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS)
 troupe_python_test(relay_grpc_proxy SCRIPT grpc_proxy_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS)
 troupe_python_test(tcp_gateway SCRIPT tcp_gateway_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS)
 troupe_python_test(relay_identity SCRIPT identity_test.py ARGUMENTS $<TARGET_FILE:troupe> WAITS COST 15)

@@ -15,8 +15,11 @@ errc member_view::check_health(const call_event& call) const {
     return errc::none;
   const bool relayed = call.method == rpc_method::relay_keep_alive;
   const auto path = relayed ? rpc_path::lease : rule_of(call.method).path;
-  if (path == rpc_path::watch)
-    return watch::refusal_for(health, call.metadata && call.metadata->require_leader);
+  const bool is_returned_login =
+    call.method == rpc_method::auth_authenticate && call.metadata && call.metadata->has_returned;
+  if (path == rpc_path::watch || is_returned_login)
+    return watch::refusal_for(health, call.metadata && call.metadata->require_leader
+                                        && !watch::has_untried_endpoint(call));
   // A renewal does not need this member's disk.
   const bool renews = (relayed || call.method == rpc_method::lease_keep_alive)
                       && health.cause != health_cause::replication_stalled;

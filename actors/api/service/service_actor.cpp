@@ -180,7 +180,7 @@ service_actor::behavior_type service_behavior(service_actor::stateful_pointer<se
       log_leader(self->state.host->core.raft(), status);
       // The applier learns of the log's progress from `committed`.
       const bool news = status.differs_in_leadership(self->state.host->core.raft());
-      if (status.leader != self->state.host->core.raft().leader)
+      if (news)
         caf::anon_send(self->state.host->peers.watches, status);
       step([&](service_core& core, service_output& out) {
         core.on(status, self->state.host->time->now(), out);

@@ -2,6 +2,7 @@
 
 #include "actors/api/service/maintenance_calls.hpp"
 #include "actors/auth/audit_log.hpp"
+#include "actors/watch/health_refusal.hpp"
 #include "messages/cluster_condition.hpp"
 #include "messages/ensure.hpp"
 #include "messages/peer.hpp"
@@ -30,7 +31,11 @@ bool is_delegated(rpc_method method) {
 /// else has its time.
 bool is_patient(const call_event& call) {
   return rule_of(call.method).path == rpc_path::watch
-         && !(call.metadata && call.metadata->require_leader);
+         && !(call.metadata && call.metadata->require_leader) && !watch::has_untried_endpoint(call);
+}
+
+bool is_movable_watch(const call_event& call) {
+  return call.method == rpc_method::watch_watch && watch::has_untried_endpoint(call);
 }
 
 /// @pre is_delegated(method).
@@ -99,7 +104,9 @@ void service_core::route(const call_event& event, bool confirmed, service_output
     return;
   }
   const bool needs_voter = is_beyond_a_learner(event);
-  if (!confirmed && member_->lacks_leader(event))
+  if (member_->raft.is_cut_off && is_movable_watch(event))
+    out.answers.push_back(refuse_with(event.call, errc::not_serving));
+  else if (!confirmed && member_->lacks_leader(event))
     hold(event, wait_reason::leader, out);
   else if (const auto refusal = member_->check_health(event); refusal != errc::none)
     out.answers.push_back(refuse_with(event.call, refusal));
@@ -172,8 +179,13 @@ void service_core::hold(const call_event& event, wait_reason reason, service_out
 }
 
 time_point service_core::deadline_of(const call_event& call, wait_reason reason) const {
+  // A watch, or its login, that was sent away and came back has as long as an open watch.
+  const bool is_back =
+    call.metadata && call.metadata->has_returned
+    && (call.method == rpc_method::watch_watch || call.method == rpc_method::auth_authenticate);
   if (reason == wait_reason::leader)
-    return leaderless_since_.value_or(member_->now) + member_->limits.leader_wait;
+    return leaderless_since_.value_or(member_->now)
+           + (is_back ? 3 : 1) * member_->limits.leader_wait;
   return reason == wait_reason::replay && is_patient(call)
            ? time_point::max()
            : member_->now + member_->limits.request_timeout;
@@ -200,6 +212,7 @@ void service_core::give_up(call_id call, errc cause, service_output& out) {
   if (const auto reason = waiting_.reason_of(call)) {
     const auto first = drop_waiting(call, out);
     const bool moves_on = (!had_leader_ && shape_of(first.method).server_stream)
+                          || is_movable_watch(first)
                           || (member_->raft.is_cut_off && prefers_another_member(first));
     if (reason == wait_reason::leader)
       cause = moves_on ? errc::not_serving : errc::no_leader;

@@ -392,9 +392,12 @@ void write_edges(const std::vector<edge_source>& from, family_writer& to) {
   per_edge("troupe_edge_connections_cut_total",
            "Client connections closed forcibly, such as after an error or a timeout.", Counter,
            &edge_counters::connections_cut);
-  per_edge("troupe_edge_accept_pauses_total",
-           "Timer ticks with accepting paused at the connection or open file limit.", Counter,
-           &edge_counters::accept_pauses);
+  per_edge(
+    "troupe_edge_connections_limit",
+    "Limit of troupe_edge_connections, set by open files and memory. 0 for the metrics port.",
+    Gauge, &edge_counters::connections_limit);
+  per_edge("troupe_edge_connections_rejected_total", "Client connections closed at that limit.",
+           Counter, &edge_counters::connections_rejected);
   per_edge("troupe_edge_batches_total",
            "Batches of gRPC call events dispatched by this I/O thread.", Counter,
            &edge_counters::batches);

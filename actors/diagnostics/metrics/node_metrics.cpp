@@ -201,6 +201,14 @@ std::vector<std::shared_ptr<const rpc_counters>> node_metrics::calls() const {
   return result;
 }
 
+bool node_metrics::rejects_connections() const {
+  const std::scoped_lock lock{parts_->mutex};
+  return std::ranges::any_of(parts_->edges, [](const edge_source& source) {
+    const auto limit = source.edge->connections_limit.get();
+    return limit > 0 && source.edge->connections_open.get() >= limit;
+  });
+}
+
 store_numbers node_metrics::store() const {
   const std::scoped_lock lock{parts_->mutex};
   return parts_->store ? parts_->store() : store_numbers{};

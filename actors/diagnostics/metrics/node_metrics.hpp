@@ -105,6 +105,9 @@ public:
   /// Returns the call counters of all edges and callers.
   std::vector<std::shared_ptr<const rpc_counters>> calls() const;
 
+  /// Whether an edge is at its limit of connections.
+  bool rejects_connections() const;
+
   /// Returns this member's present figures.
   status_report_v1 status() const;
   store_numbers store() const;

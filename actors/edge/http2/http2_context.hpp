@@ -43,6 +43,8 @@ struct http2_context {
   /// Receives requests and events. Null between events.
   heard* out = nullptr;
   time_point next_check = time_point::max();
+  /// Calls that arrive before this time have waited for the `reconnect_gate`.
+  time_point returning_until = time_point::min();
   drain_phase draining = drain_phase::no;
   /// A GOAWAY with a last stream id was submitted, so a new stream counts as unprocessed.
   bool excludes_new_streams = false;

@@ -80,7 +80,8 @@ void http2_grpc_calls::on_header(http2_stream& s, const call_header& header) {
   if (!last_metadata_)
     failover_ = header.failover();
   last_metadata_ =
-    header.metadata(std::move(last_metadata_), context_.remote, context_.transport.common_name);
+    header.metadata(std::move(last_metadata_), context_.remote, context_.transport.common_name,
+                    context_.now < context_.returning_until);
   s.metadata = last_metadata_;
   if (has_large_header)
     s.metadata = {keep_both(last_metadata_, context_.under_way.charge(s.header_bytes)),
@@ -309,10 +310,15 @@ void http2_grpc_calls::abort(http2_stream& s, grpc_refusal status) {
   end(s, std::move(status));
 }
 
-// clientv3, which sends its version, repeats unary calls itself, and does so more than once.
+// clientv3, which sends its version, repeats unary calls itself, and does so more than once. But it
+// logs in before each watch stream, and "no leader" there ends the watch for good.
 bool http2_grpc_calls::can_resend(const http2_stream& s, const grpc_refusal& status) const {
-  return status.code == grpc_code::unavailable && errc_of(status.text) == errc::not_serving
-         && failover_ != client_failover::none && !s.responded
+  if (status.code != grpc_code::unavailable || failover_ == client_failover::none || s.responded)
+    return false;
+  const auto cause = errc_of(status.text);
+  if (s.shape->method == rpc_method::auth_authenticate && s.metadata->require_leader)
+    return !s.metadata->has_returned && (cause == errc::not_serving || cause == errc::no_leader);
+  return cause == errc::not_serving
          && (s.shape->server_stream || s.metadata->client_api_version.empty());
 }
 

@@ -35,11 +35,16 @@ http2_lifetime::http2_lifetime(http2_context& context)
     first_request_due_ = context.schedule(context.limits.first_request_timeout);
   if (context.limits.keepalive_interval.count() > 0)
     context.schedule(context.limits.keepalive_interval);
-  if (no_grpc_cause_.empty() && context.shared.reconnects->delays(context.now))
+  if (no_grpc_cause_.empty() && context.shared.reconnects->delays(context.now)) {
     settings_due_ = context.schedule(reconnect_gate::delay);
+    context.returning_until = time_point::max();
+  }
 }
 
 bool http2_lifetime::on_settings(const nghttp2_settings& settings) {
+  if ((settings.hd.flags & NGHTTP2_FLAG_ACK) != 0)
+    context_.returning_until =
+      std::min(context_.returning_until, context_.now + reconnect_gate::return_time);
   if (std::exchange(settings_received_, true))
     return false;
   stop_header_timeout();

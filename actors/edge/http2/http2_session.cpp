@@ -62,11 +62,13 @@ void append_ok_trailer(std::vector<char>& to, std::size_t data_at) {
   to.insert(to.end(), block.begin(), block.end());
 }
 
-// As in etcd, a stalled watch or election observer has no timeout. It can still be evicted.
+// As in etcd, a stalled watch, election observer or range stream has no timeout. It can still be
+// evicted. kube-apiserver reads a range stream at the pace of its decoding, up to the last part.
 bool may_stall(const http2_stream& s) {
   if (s.http)
     return !s.ended && s.http->is_streamed;
-  return !s.ended && is_subscription(s.shape->method);
+  return s.shape->method == rpc_method::kv_range_stream
+         || (!s.ended && is_subscription(s.shape->method));
 }
 
 } // namespace

@@ -150,14 +150,15 @@ std::optional<call_header::refused> call_header::refusal() const {
 
 std::shared_ptr<const call_metadata>
 call_header::metadata(std::shared_ptr<const call_metadata> last, const std::string& remote,
-                      std::string_view common_name) const {
+                      std::string_view common_name, bool has_returned) const {
   const auto& token = token_.empty() ? authorization_ : token_;
   if (proxied_)
     common_name = {};
   if (last && last->token == token && last->require_leader == require_leader_
       && last->client_api_version == client_api_version_ && last->common_name == common_name
-      && last->relay_path == relay_path_)
+      && last->relay_path == relay_path_ && last->has_returned == has_returned)
     return last;
+  const bool resends = failover() != client_failover::none;
   return std::make_shared<const call_metadata>(
     call_metadata{.token = token,
                   .require_leader = require_leader_,
@@ -165,7 +166,9 @@ call_header::metadata(std::shared_ptr<const call_metadata> last, const std::stri
                   .remote = remote,
                   .common_name = std::string{common_name},
                   .relay_path = relay_path_,
-                  .resends_refused_calls = failover() != client_failover::none});
+                  .resends_refused_calls = resends,
+                  .moves_watches = resends || user_agent_ == "grpc-c++-troupe",
+                  .has_returned = has_returned});
 }
 
 void call_header::reset() {

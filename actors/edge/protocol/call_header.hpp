@@ -69,7 +69,8 @@ public:
   /// if it is equal. `common_name` comes from the client's certificate; no header field can set it.
   std::shared_ptr<const call_metadata> metadata(std::shared_ptr<const call_metadata> last,
                                                 const std::string& remote,
-                                                std::string_view common_name) const;
+                                                std::string_view common_name,
+                                                bool has_returned = false) const;
 
   /// Forgets what `refusal` and `metadata` read, but for the memory of short strings: an open call
   /// needs no more than `shape` and `timeout`.

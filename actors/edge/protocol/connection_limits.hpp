@@ -70,8 +70,9 @@ struct connection_limits {
   /// An idle connection between two HTTP requests, unless it has carried a gRPC call.
   std::chrono::nanoseconds idle_timeout = std::chrono::seconds{75};
   /// A stream of whose unsent answers the client takes nothing for so long is reset; a watch, or an
-  /// observer of an election, only once it has ended (but see `choose_evictions`). This is
-  /// about flow control: a client whose socket takes nothing at all is cut off by the edge
+  /// observer of an election, only once it has ended, and a gRPC range stream never (but see
+  /// `choose_evictions`). This is about flow control: a client whose socket takes nothing at all is
+  /// cut off by the edge
   /// (`edge_config::write_stall_timeout`), whatever waits for it.
   std::chrono::nanoseconds stall_timeout = std::chrono::seconds{60};
 

@@ -30,12 +30,11 @@ struct edge_config {
   /// Distinguishes the edges of a node; `call_id::edge` of everything this edge hands on.
   std::uint32_t number = 0;
 
-  /// Open connections, cut to what the process has descriptors for. At the limit the edge accepts
-  /// no more until one closes: newcomers wait in the kernel's queue. With several listeners it may
-  /// exceed the limit by one for each but the first.
+  /// Open connections, cut to what the process has descriptors for. At the limit the edge closes
+  /// new ones at once, so that their clients try another endpoint.
   std::size_t max_connections = 65'536;
 
-  /// At that limit, closes the connections that have been idle longest, to accept new ones.
+  /// At that limit, new connections wait instead, and those that have been idle longest are closed.
   bool closes_idle_connections = false;
   /// Bytes of unfinished requests and open streams over all connections, and as many of requests
   /// that are being executed; see `edge_shared`.
@@ -52,9 +51,6 @@ struct edge_config {
 
   /// Bytes handed to the socket at a time; the next piece follows when the last is nearly sent.
   std::size_t write_chunk_bytes = 32'768;
-  /// Smallest and largest read buffer of a connection; it grows while reads fill it.
-  std::size_t min_read_bytes = 512;
-  std::size_t max_read_bytes = 65'536;
   /// A client that takes none of the bytes offered for so long is cut off.
   std::chrono::nanoseconds write_stall_timeout = std::chrono::seconds{30};
   /// The same while no more than this waits for it: somebody may look at what came first, and a

@@ -19,6 +19,9 @@ class reconnect_gate {
 public:
   /// Longer than the 250 ms after which `pick_first` tries its next address.
   static constexpr std::chrono::milliseconds delay{500};
+  /// A client sends the calls that waited for a delayed connection within this time after it has
+  /// acknowledged the server's SETTINGS. It covers clientv3's backoff of 100 ms.
+  static constexpr std::chrono::milliseconds return_time{250};
   /// How long after a refusal new connections are delayed.
   static constexpr std::chrono::seconds window{2};
 

@@ -9,7 +9,7 @@
 #include <caf/policy/tcp.hpp>
 #include <cerrno>
 #include <sys/socket.h>
-#include <utility>
+#include <vector>
 
 namespace troupe {
 
@@ -17,32 +17,30 @@ namespace {
 
 namespace network = caf::io::network;
 
-/// CAF's TCP policy, except that the end of the input is not a failure, and that a short read ends
-/// the socket's turn.
+/// CAF's TCP policy, except that the end of the input is not a failure, and that all sockets of a
+/// thread share the read buffer. Each poll event gets one read: CAF's epoll is level-triggered.
 class half_close_policy : public caf::policy::tcp {
 public:
   half_close_policy(caf::io::scribe& owner, network::default_multiplexer& multiplexer)
       : owner_(owner), multiplexer_(multiplexer) {}
 
   // NOLINTNEXTLINE(bugprone-derived-method-shadowing-base-method): CAF binds policies statically.
-  network::rw_state read_some(std::size_t& size, int socket, void* buffer, std::size_t capacity) {
-    // CAF reads until it gets nothing. Its epoll is level-triggered, so skipping that is safe.
-    if (std::exchange(drained_, false))
-      return network::rw_state::indeterminate;
-    const auto result = ::recv(socket, buffer, capacity, 0);
-    size = result > 0 ? static_cast<std::size_t>(result) : 0;
-    drained_ = size > 0 && size < capacity;
+  network::rw_state read_some(std::size_t& /*size*/, int socket, void* /*buffer*/,
+                              std::size_t /*capacity*/) {
+    thread_local std::vector<char> input(client_read_bytes);
+    const auto result = ::recv(socket, input.data(), input.size(), 0);
     if (result < 0 && errno != EAGAIN && errno != EINTR)
       return network::rw_state::failure;
-    if (result == 0)
-      owner_.consume(&multiplexer_, nullptr, 0);
-    return network::rw_state::success;
+    if (result >= 0) {
+      owner_.rd_buf().assign(input.begin(), input.begin() + result);
+      owner_.consume(&multiplexer_, nullptr, static_cast<std::size_t>(result));
+    }
+    return network::rw_state::indeterminate;
   }
 
 private:
   caf::io::scribe& owner_;
   network::default_multiplexer& multiplexer_;
-  bool drained_ = false;
 };
 
 /// CAF's own scribe has no parameter for the policy.
@@ -52,8 +50,8 @@ public:
       : scribe(network::conn_hdl_from_socket(socket)),
         stream_(multiplexer, socket, *this, multiplexer) {}
 
-  void configure_read(caf::io::receive_policy::config config) override {
-    stream_.configure_read(config);
+  void configure_read(caf::io::receive_policy::config) override {
+    stream_.configure_read(caf::io::receive_policy::at_most(1)); // its buffer is not used
     if (!launched_)
       stream_.start(this);
     launched_ = true;
@@ -68,7 +66,8 @@ public:
   }
 
   std::vector<char>& rd_buf() override {
-    return stream_.rd_buf();
+    thread_local std::vector<char> received;
+    return received;
   }
 
   void flush() override {

@@ -1,5 +1,6 @@
 #include "actors/edge/sockets/client_sockets.hpp"
 
+#include "actors/edge/sockets/client_doorman.hpp"
 #include "actors/edge/sockets/hang_up.hpp"
 
 #include <algorithm>
@@ -85,9 +86,6 @@ void client_sockets::add(caf::io::connection_handle handle, const listener_mode&
                         .serves_http = mode.serves_http,
                         .serves_console = mode.serves_console});
   c.handshaking = mode.tls;
-  // The buffer does not grow during a handshake, and should hold a ClientHello.
-  if (mode.tls)
-    c.read_bytes = std::min(c.read_bytes * 8, config_.max_read_bytes);
   if (mode.tls && !draining_)
     handshakes_.add(c.number,
                     {.remote = c.link.remote(),
@@ -95,7 +93,7 @@ void client_sockets::add(caf::io::connection_handle handle, const listener_mode&
                      .allows_plaintext = mode.plaintext},
                     now);
   broker_.ack_writes(handle, true);
-  broker_.configure_read(handle, caf::io::receive_policy::at_most(c.read_bytes));
+  broker_.configure_read(handle, caf::io::receive_policy::at_most(client_read_bytes));
   counters_.connections_accepted.add(1);
   counters_.connections_open.set(clients_.size());
   if (draining_) {
@@ -131,10 +129,6 @@ void client_sockets::on(const caf::io::new_data_msg& msg, time_point now, heard&
     decrypt(*c, bytes, now, out);
   } else {
     receive(*c, bytes, now, out);
-  }
-  if (bytes.size() == c->read_bytes && c->read_bytes < config_.max_read_bytes && !c->handshaking) {
-    c->read_bytes = std::min(c->read_bytes * 4, config_.max_read_bytes);
-    broker_.configure_read(msg.handle, caf::io::receive_policy::at_most(c->read_bytes));
   }
   touch(*c);
   rounds_.end_later();
@@ -502,7 +496,7 @@ void client_sockets::check(accepted_client& c, time_point now, heard& out) {
 // Runs some time after the last write through CAF's buffer, because that write scheduled a check.
 void client_sockets::shrink(accepted_client& c) {
   auto& buffer = broker_.wr_buf(c.handle);
-  if (buffer.empty() && buffer.capacity() > config_.min_read_bytes)
+  if (buffer.empty())
     std::vector<char>{}.swap(buffer);
 }
 

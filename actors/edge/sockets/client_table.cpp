@@ -14,7 +14,6 @@ accepted_client& client_table::add(caf::io::connection_handle handle, const edge
   slots_[slot] = std::make_unique<accepted_client>(config.limits, shared_, origin, handle,
                                                    std::move(remote), now);
   auto& result = *slots_[slot];
-  result.read_bytes = config.min_read_bytes;
   by_handle_.emplace(handle, &result);
   return result;
 }

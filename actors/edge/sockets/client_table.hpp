@@ -35,8 +35,6 @@ struct accepted_client {
   bool tls_ended = false;
   /// The client has closed its sending side, by FIN or TLS close_notify, and may still read.
   bool input_ended = false;
-  /// Size of the read buffer.
-  std::size_t read_bytes = 0;
   /// Bytes given to the socket's buffers and not yet taken by the kernel.
   std::size_t unsent = 0;
   /// When the kernel last took bytes, or when `unsent` rose from zero.

@@ -9,6 +9,7 @@
 #include "actors/node/config/console_listeners.hpp"
 #include "actors/node/config/message_limit.hpp"
 #include "actors/node/node_config.hpp"
+#include "actors/runtime/resources/usable_memory.hpp"
 #include "actors/scheduler/port_system_config.hpp"
 
 #include <algorithm>
@@ -27,6 +28,7 @@ edge_config edge_config_of(const node_config& config, std::uint32_t number) {
   edge_config result;
   result.number = number;
   result.edges = std::max(config.threads.edge_systems, 1U);
+  result.max_connections = memory_plan::max_connections(usable_memory()) / result.edges;
   result.limits.max_message_bytes = max_client_message_bytes(config.max_request_bytes);
   // A message as JSON: base64 takes four bytes for three. Whoever sends somewhat more is told by
   // the gateway, and not by a connection that ends under its hands.

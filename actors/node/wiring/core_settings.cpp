@@ -5,6 +5,7 @@
 #include "actors/node/config/message_limit.hpp"
 #include "actors/node/data/seed.hpp"
 #include "actors/raft/core/apply_pacer.hpp"
+#include "actors/runtime/resources/usable_memory.hpp"
 #include "messages/bootstrap_record.hpp"
 #include "messages/command.hpp"
 #include "messages/proto/record.pb.h"
@@ -182,6 +183,7 @@ snapshot::sender_core sender_core_of(const node_config& config, const opened_dat
 
 watch::watch_service_config watch_config_of(const node_config& config, const opened_data& data) {
   return {.identity = {data.identity.cluster, data.identity.member},
+          .limits = {.max_watches = memory_plan::max_watches(usable_memory())},
           .fragment_bytes = max_client_message_bytes(config.max_request_bytes),
           .progress_interval = config.watch_progress_notify_interval,
           .leader_loss = 3 * election_timeout(config),

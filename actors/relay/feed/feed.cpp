@@ -44,6 +44,10 @@ public:
         break;
   }
 
+  void note_term(std::uint64_t term) {
+    term_->store(std::max(term_->load(), term));
+  }
+
   void request_revision(std::int64_t main) {
     note_revision(main);
     if (!history_ || main <= std::max(history_->requested, history_->core.published()))
@@ -154,6 +158,7 @@ private:
   /// Carries out `out`, and whatever else has become due.
   void step(feed_output out, bool is_tick = false) {
     const auto now = loop_->now();
+    note_term(monitor_.newest_term());
     feed_update update;
     for (const auto& next : out.publications) {
       update.events.insert(update.events.end(), next.events.begin(), next.events.end());
@@ -235,7 +240,8 @@ private:
                         {cluster_id{header.cluster_id()}, member_id{header.member_id()}},
                         [published = published_, acknowledged = acknowledged_] {
                           return std::max(published->load(), acknowledged->load());
-                        }});
+                        },
+                        term_});
   }
 
   void end_history() {
@@ -247,6 +253,7 @@ private:
     read_.reset();
     monitor_ = upstream_monitor{request_key_of(prefixes_.ranges().front())};
     acknowledged_->store(0);
+    term_->store(0);
   }
 
   /// Sends the hub the current term and compaction floor.
@@ -301,6 +308,8 @@ private:
     std::make_shared<std::atomic<std::int64_t>>(0);
   std::shared_ptr<std::atomic<std::int64_t>> published_ =
     std::make_shared<std::atomic<std::int64_t>>(0);
+  std::shared_ptr<std::atomic<std::uint64_t>> term_ =
+    std::make_shared<std::atomic<std::uint64_t>>(0);
   upstream_monitor monitor_;
   /// Empty until the monitor's first read.
   std::optional<history> history_;
@@ -327,6 +336,10 @@ feed::~feed() = default;
 
 void feed::note_revision(std::int64_t revision) {
   impl_->note_revision(revision);
+}
+
+void feed::note_term(std::uint64_t term) {
+  impl_->note_term(term);
 }
 
 void feed::request_revision(std::int64_t revision) {

@@ -7,6 +7,7 @@
 #include "actors/watch/events/handles.hpp"
 #include "actors/watch/watcher/response_encoding.hpp"
 
+#include <atomic>
 #include <caf/fwd.hpp>
 #include <cstdint>
 #include <functional>
@@ -23,6 +24,8 @@ struct feed_actors {
   watch::response_identity identity;
   /// Returns the newest revision that was published or passed to `note_revision`. Thread-safe.
   std::function<std::int64_t()> revision = {};
+  /// The highest term of the feed's own responses and of `note_term`.
+  std::shared_ptr<const std::atomic<std::uint64_t>> term = {};
 };
 
 /// They run on the loop, and must not destroy the feed. None may be empty.
@@ -63,6 +66,10 @@ public:
   /// Takes the header revision of a forwarded response, before the client receives it. Later
   /// watches without a start revision begin after it. Thread-safe, and causes no upstream request.
   void note_revision(std::int64_t revision);
+
+  /// Takes the term of a forwarded response, before the client receives it. Patroni takes a watch
+  /// with a lower term for a stale member's.
+  void note_term(std::uint64_t term);
 
   /// Like `note_revision`, but the feed asks for progress until it has reached the revision.
   void request_revision(std::int64_t revision);

@@ -173,7 +173,10 @@ void hub_link::release_progress_requests(std::uint64_t read) {
   auto& waiting = progress_requests_;
   for (; !waiting.empty() && waiting.front().read <= read; waiting.pop_front())
     if (auto listener = caf::actor_cast<watch::progress_listener>(waiting.front().reply_to))
-      caf::anon_send(hub_, watch::ask_progress{waiting.front().request, std::move(listener)});
+      caf::anon_send(hub_, watch::ask_progress{.request = waiting.front().request,
+                                               .reply_to = std::move(listener),
+                                               .requested = true,
+                                               .is_released = true});
 }
 
 void hub_link::drop_abandoned_progress_requests() {

@@ -33,6 +33,9 @@ private:
 struct edge_counters {
   edge_counter connections_accepted;
   edge_counter connections_open;
+  /// With this many open, new connections are rejected. 0 for the metrics port, which rejects none.
+  edge_counter connections_limit;
+  edge_counter connections_rejected;
   /// Closed by the edge for misbehaviour: floods, stalls, timeouts.
   edge_counter connections_cut;
   /// Traffic of gRPC connections only.
@@ -46,8 +49,6 @@ struct edge_counters {
   /// How late the last tick came, and the latest ever.
   edge_counter loop_lag_microseconds;
   edge_counter max_loop_lag_microseconds;
-  /// Ticks at which no connection was accepted because of the limits.
-  edge_counter accept_pauses;
   /// Held at the last tick: bytes of unfinished requests.
   edge_counter request_bytes_held;
 };

@@ -175,6 +175,10 @@ void watch_validator::progressed(const std::string& name, watch& of, std::int64_
     violated(name, &of,
              "progress at " + std::to_string(revision) + " after an event at "
                + std::to_string(of.seen));
+  else if (revision < of.next - 1)
+    violated(name, &of,
+             "progress at " + std::to_string(revision) + " after the watch had passed "
+               + std::to_string(of.next - 1));
   else if (revision >= of.next) {
     of.next = revision + 1;
     of.next_sub = 0;

@@ -51,7 +51,21 @@ void watch_clients::later(stream& on, sim_time pause) {
   cluster_.stage().after(pause, [this, number = on.number] { act(streams_[number]); });
 }
 
+void watch_clients::check_moved(stream& on) {
+  auto& node = cluster_.node(on.node);
+  const auto* raft =
+    node.is_up() && !cluster_.stage().is_paused(on.node) ? node.role().state : nullptr;
+  if (!raft || raft->leader() != member_id{} || !raft->health().is_cut_off())
+    on.cut_off_since.reset();
+  else if (!on.cut_off_since)
+    on.cut_off_since = cluster_.now();
+  else if (cluster_.now() - *on.cut_off_since > 2s)
+    cluster_.report(fmt::format("a watch stays at n{}, which is cut off", on.node));
+}
+
 void watch_clients::act(stream& on) {
+  if (on.open && on.metadata->moves_watches && !on.metadata->has_returned)
+    check_moved(on);
   if (!on.open)
     open(on);
   else if (!calm_ && below(20) == 0)
@@ -70,6 +84,12 @@ void watch_clients::open(stream& on) {
     return;
   on.open = true;
   ++on.id;
+  auto metadata = *cluster_.metadata_of("root");
+  metadata.require_leader = below(2) == 0;
+  metadata.resends_refused_calls = metadata.moves_watches = below(3) != 0;
+  metadata.has_returned = below(4) == 0;
+  on.metadata = std::make_shared<const call_metadata>(std::move(metadata));
+  on.cut_off_since.reset();
   say(on, call_event::what::open);
   for (auto& request : std::exchange(on.wanted, {})) {
     judges_[on.node].validator.asked({on.number + 1000ULL * on.id, request});
@@ -100,7 +120,7 @@ void watch_clients::say(stream& on, call_event::what kind, std::string body) {
                    {0, first_connection + on.number, on.id},
                    rpc_method::watch_watch,
                    blob{std::move(body)},
-                   cluster_.metadata_of("root")};
+                   on.metadata};
   // One way for all of a stream: what is said first comes first.
   cluster_.stage().after(stream_delay, [this, to = on.node, life = cluster_.node(on.node).life(),
                                         event = std::move(event)] {
@@ -131,6 +151,8 @@ void watch_clients::hear(stream& on, const rpc_answer& answer) {
     if (answer.wants_writable)
       say(on, call_event::what::writable);
   }
+  if (answer.error == errc::no_leader && on.metadata->moves_watches && !on.metadata->has_returned)
+    cluster_.report(fmt::format("n{} ends a watch that could move with 'no leader'", on.node));
   if (answer.ends)
     close(on, false);
 }

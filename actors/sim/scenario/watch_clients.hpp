@@ -56,6 +56,10 @@ private:
     std::int32_t id = 0;
     node_number node = 0;
     bool open = false;
+    /// Of the present stream.
+    std::shared_ptr<const call_metadata> metadata;
+    /// Since when its member has been running and cut off.
+    std::optional<sim_time> cut_off_since;
     /// Asked for, not answered, in order.
     std::deque<watch_request> asked;
     std::map<std::int64_t, watch_request> watches;
@@ -86,6 +90,7 @@ private:
   void hear(stream& on, const rpc_answer& answer);
   void take(stream& on, const etcdserverpb::WatchResponse& response);
   void check(node_number node);
+  void check_moved(stream& on);
 
   cluster& cluster_;
   std::mt19937_64 random_;

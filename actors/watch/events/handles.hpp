@@ -1,6 +1,7 @@
 #pragma once
 
 #include "actors/watch/event_batch.hpp"
+#include "actors/watch/events/packed_interest.hpp"
 #include "actors/watch/events/publish.hpp"
 #include "actors/watch/watch_interest.hpp"
 #include "messages/errc.hpp"
@@ -53,10 +54,10 @@ struct watches_dropped {
   term_t term;
 };
 
-/// All events up to `published` that concern any watcher have been sent to it, or that there is a
-/// gap: who now sends such a watcher a message of its own knows that this is in its mailbox before.
+/// Every watcher has been sent its events up to `published`, or a gap, and no later ones. Watchers
+/// that are compact actors have also handled them, so their deliveries precede this message.
 struct progress_point {
-  /// Echoed from the request.
+  /// Echoed from the request. 0 in a report to `progress_followers`.
   std::uint64_t request = 0;
   std::int64_t published = 0;
   term_t term;
@@ -77,7 +78,7 @@ using drop_listener = caf::typed_actor<caf::reacts_to<watches_dropped>>;
 using progress_listener = caf::typed_actor<caf::reacts_to<progress_point>>;
 
 struct watch_registration {
-  watch_interest interest;
+  packed_interest interest;
   /// Its actor id names the registration: an actor has at most one. To register it again replaces
   /// the one before.
   watcher_face watcher;
@@ -100,9 +101,13 @@ struct drop_watches {
 /// To the hub. Who has asked waits for the answer before it asks again.
 struct ask_progress {
   std::uint64_t request = 0;
+  /// Null: the hub's own question for its `progress_followers`.
   progress_listener reply_to;
-  /// A client asked for it. A relay then answers with at least the upstream's current revision.
+  /// A client asked for it, and becomes a follower. A relay then answers with at least the
+  /// upstream's current revision.
   bool requested = false;
+  /// In a relay: that revision has been published.
+  bool is_released = false;
 };
 
 /// To the history: the events of `interest` in [first, last], about `max_bytes` of them in one part

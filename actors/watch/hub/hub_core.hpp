@@ -50,9 +50,9 @@ struct hub_output {
   std::vector<wake_up> wake_ups;
   /// Valid until the next call to the core.
   std::vector<const Watcher*> watchers;
-  /// After the wake-ups: so many questions for progress, the oldest, are answered with
-  /// `hub_core::sent()`.
+  /// Before the wake-ups: so many questions for progress, the oldest, are answered with `progress`.
   std::size_t progress_answers = 0;
+  std::int64_t progress = 0;
   /// To the history; `on_previous` when it is done.
   std::optional<wanted_previous> to_fill;
   /// A tick is wanted, as soon as the watchers woken so far, if any, have run.
@@ -68,11 +68,11 @@ public:
 
   /// @param published the newest revision of the store; the first publication follows it.
   hub_core(std::int64_t published, hub_limits limits = {})
-      : limits_(limits), queue_(limits.queue), published_(published), sent_(published) {}
+      : limits_(limits), queue_(limits.queue), published_(published) {}
 
   /// Sends the watcher all changes above both `published()` and `after`. Replaces its earlier
   /// registration.
-  void add(const watch_interest& interest, Watcher who, std::int64_t after = 0) {
+  void add(const packed_interest& interest, Watcher who, std::int64_t after = 0) {
     drop(who.id());
     members_.add(std::move(who), index_.group_of(interest), std::max(published_, after));
   }
@@ -127,7 +127,8 @@ public:
     advance(out);
   }
 
-  /// Will be answered when all that is published now has been sent.
+  /// Is answered between two batches, once all that is published now has been sent and the woken
+  /// watchers have run.
   void on_progress_question(output& out) {
     questions_.push_back(published_);
     advance(out);
@@ -140,7 +141,11 @@ public:
   /// Every watcher has been sent what it is to hear of up to this revision, or that it was left
   /// out.
   std::int64_t sent() const {
-    return sent_;
+    if (plan_)
+      return plan_->first - 1;
+    if (gap_)
+      return gap_->first - 1;
+    return queue_.empty() ? published_ : queue_.first() - 1;
   }
 
   /// -1: there is none.
@@ -171,7 +176,7 @@ private:
   };
 
   bool resting() const {
-    return woken_ >= slice() || compared_ >= limits_.compared;
+    return tick_wanted_ || woken_ >= slice() || compared_ >= limits_.compared;
   }
 
   bool in_long_run() const {
@@ -261,7 +266,8 @@ private:
   void advance(output& out) {
     while (!resting() && !filling_) {
       if (!plan_) {
-        if (!gap_ && queue_.empty())
+        answer_questions(out);
+        if (tick_wanted_ || (!gap_ && queue_.empty()))
           break;
         begin_next(out);
       } else if (wake_ < plan_->wakes.size()) {
@@ -277,18 +283,18 @@ private:
       tick_wanted_ = out.wants_tick = true;
     if (!plan_ && !gap_ && queue_.empty())
       run_ = 0;
-    note_sent(out);
   }
 
-  void note_sent(output& out) {
-    if (plan_)
-      sent_ = plan_->first - 1;
-    else if (gap_)
-      sent_ = gap_->first - 1;
-    else
-      sent_ = queue_.empty() ? published_ : queue_.first() - 1;
-    for (; !questions_.empty() && questions_.front() <= sent_; questions_.pop_front())
+  /// @pre no batch is being sent.
+  void answer_questions(output& out) {
+    for (; !questions_.empty() && questions_.front() <= sent(); questions_.pop_front()) {
+      if (woken_ > 0) {
+        tick_wanted_ = out.wants_tick = true;
+        return;
+      }
       ++out.progress_answers;
+      out.progress = sent();
+    }
   }
 
   const hub_limits limits_;
@@ -313,7 +319,6 @@ private:
   /// For each question what was published then.
   std::deque<std::int64_t> questions_;
   std::int64_t published_;
-  std::int64_t sent_;
   std::int64_t floor_ = -1;
   term_t term_;
 };

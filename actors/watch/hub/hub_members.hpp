@@ -2,6 +2,8 @@
 
 #include "actors/watch/hub/interest_index.hpp"
 
+#include <algorithm>
+#include <array>
 #include <boost/container/small_vector.hpp>
 #include <cstddef>
 #include <cstdint>
@@ -24,17 +26,22 @@ public:
     if (groups_.size() <= group)
       groups_.resize(group + std::size_t{1});
     auto& members = groups_[group];
-    seats_[who.id()] = {group, static_cast<std::uint32_t>(members.size())};
+    ++size_;
+    seat_of(who.id()) = {group, static_cast<std::uint32_t>(members.size())};
     members.push_back({std::move(who), after});
   }
 
   /// @returns the group it was in, if it was in one.
   std::optional<group_id> remove(std::uint64_t id) {
-    const auto found = seats_.find(id);
-    if (found == seats_.end())
+    const auto row = seats_.find(id / row_seats);
+    if (row == seats_.end())
       return std::nullopt;
-    auto [group, place] = found->second;
-    seats_.erase(found);
+    auto [group, place] = std::exchange(row->second[id % row_seats], {});
+    if (group == no_group)
+      return std::nullopt;
+    --size_;
+    if (std::ranges::count(row->second, no_group, &seat::group) == row_seats)
+      seats_.erase(row);
     // Who is still to be met stays before those who are not.
     if (group == walked_ && place < unmet_)
       place = fill(group, place, --unmet_);
@@ -56,7 +63,7 @@ public:
 
   /// Watchers there are.
   std::size_t size() const {
-    return seats_.size();
+    return size_;
   }
 
   /// Begins to walk through a group.
@@ -102,9 +109,16 @@ private:
   }
 
   struct seat {
-    group_id group;
-    std::uint32_t place;
+    group_id group = no_group;
+    std::uint32_t place = 0;
   };
+
+  /// Watchers are spawned in batches and so have consecutive ids. This many share a table entry.
+  static constexpr std::ptrdiff_t row_seats = 4;
+
+  seat& seat_of(std::uint64_t id) {
+    return seats_[id / row_seats][id % row_seats];
+  }
 
   /// Moves the member at `from` to `place`, where nobody sits any more. @returns the place that is
   /// free now.
@@ -112,12 +126,13 @@ private:
     auto& members = groups_[group];
     if (place != from) {
       members[place] = std::move(members[from]);
-      seats_[members[place].who.id()].place = place;
+      seat_of(members[place].who.id()).place = place;
     }
     return from;
   }
 
-  std::unordered_map<std::uint64_t, seat> seats_;
+  std::unordered_map<std::uint64_t, std::array<seat, row_seats>> seats_;
+  std::size_t size_ = 0;
   std::deque<member_list> groups_;
   group_id walked_ = no_group;
   /// Of the members of `walked_`, the first ones are still to be met.

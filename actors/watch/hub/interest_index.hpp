@@ -1,15 +1,13 @@
 #pragma once
 
+#include "actors/watch/events/packed_interest.hpp"
 #include "actors/watch/hub/range_tree.hpp"
-#include "actors/watch/watch_interest.hpp"
 #include "storage/mvcc/event.hpp"
 
 #include <cstddef>
 #include <cstdint>
-#include <functional>
-#include <string>
+#include <deque>
 #include <string_view>
-#include <unordered_map>
 #include <vector>
 
 namespace troupe::watch {
@@ -28,14 +26,14 @@ public:
   interest_index& operator=(const interest_index&) = delete;
 
   /// The group of this interest, made if there is none.
-  group_id group_of(const watch_interest& interest);
+  group_id group_of(const packed_interest& interest);
 
   /// Forgets a group. @pre group_of() has made it, and it was not forgotten since.
   void forget(group_id group);
 
   /// Whether its members want to know what was there before.
   bool wants_previous(group_id group) const {
-    return groups_[group].previous;
+    return groups_[group].interest.previous();
   }
 
   /// Adds to `found` every group that wants to hear of such a change; in the same order for the
@@ -48,43 +46,23 @@ public:
   }
 
 private:
-  struct text_hash {
-    using is_transparent = void;
-    std::size_t operator()(std::string_view text) const {
-      return std::hash<std::string_view>{}(text);
-    }
-  };
-
-  using key_map = std::unordered_map<std::string, group_id, text_hash, std::equal_to<>>;
-
-  /// Groups of the same keys form a chain.
+  /// The groups of one bucket or one range form a chain, and so do the free numbers.
   struct group {
-    /// Where the chain begins: there are millions of these, and each is one or the other.
-    union {
-      key_map::value_type* key = nullptr;
-      range_tree::node* range;
-    };
-    /// Of the chain, or of the free numbers.
+    [[no_unique_address]] packed_interest interest;
+    bool is_used = false;
     group_id next = no_group;
-    bool puts = false;
-    bool deletions = false;
-    bool previous = false;
-    enum class place : std::uint8_t { nowhere, key, range };
-    place at = place::nowhere;
-
-    bool wants(const watch_interest& interest) const {
-      return puts == interest.puts && deletions == interest.deletions
-             && previous == interest.previous;
-    }
   };
 
-  group_id& head_of(const group& of) const;
+  std::size_t bucket_of(std::string_view key) const;
+  /// Adds a range to the tree if it is new.
+  group_id& chain_of(const packed_interest& interest);
   group_id new_group();
-  void collect(group_id chain, mvcc::event::type kind, std::vector<group_id>& found) const;
+  void add_buckets();
 
-  key_map keys_;
+  /// The chains of single keys, by hash. Its size is a power of two, and at least `groups_.size()`.
+  std::vector<group_id> buckets_{no_group};
   range_tree ranges_;
-  std::vector<group> groups_;
+  std::deque<group> groups_;
   group_id free_ = no_group;
   std::size_t size_ = 0;
 };

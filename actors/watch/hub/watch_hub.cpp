@@ -87,16 +87,31 @@ void hub_host::wake(const hub_core<watcher_face>::output& out, caf::execution_un
     train->leave(where);
 }
 
+void hub_host::answer(const ask_progress& question, std::int64_t sent, hub_actor::pointer self) {
+  const progress_point point{question.request, sent, core.term()};
+  const auto& listener = question.reply_to;
+  if (!listener)
+    return followers.report(sent, self->clock().now(), [&](const caf::actor_addr& follower) {
+      caf::anon_send(caf::actor_cast<progress_listener>(follower), point);
+    });
+  caf::anon_send(listener, point);
+  if (question.requested)
+    followers.add(listener.id(), listener.address(), sent, self->clock().now());
+}
+
 void hub_host::carry_out(hub_core<watcher_face>::output&& out, hub_actor::pointer self) {
   if (!slice && (out.wants_tick || !out.wake_ups.empty()))
     slice = std::make_shared<slice_end>(hub_actor{self});
   // Not the current context: run inline, the hub would fill the scheduler of the peer system.
   caf::scoped_execution_unit home{&self->home_system()};
+  for (; out.progress_answers > 0; --out.progress_answers, questions.pop_front())
+    answer(questions.front(), out.progress, self);
   wake(out, home);
-  for (; out.progress_answers > 0; --out.progress_answers) {
-    const auto& asked = questions.front();
-    caf::anon_send(asked.reply_to, progress_point{asked.request, core.sent(), core.term()});
-    questions.pop_front();
+  if (followers.needs_round(core.published())) {
+    if (const auto pause = followers.schedule_round(self->clock().now()); pause.count() > 0)
+      caf::delayed_anon_send(hub_actor{self}, pause, ask_progress{});
+    else
+      caf::anon_send(hub_actor{self}, ask_progress{});
   }
   if (out.to_fill)
     // Whoever catches up waits behind whoever is up to date.
@@ -164,7 +179,7 @@ hub_actor::behavior_type hub_behavior(hub_actor::stateful_pointer<hub_state> sel
       caf::anon_send(unwanted.reply_to, watches_dropped{core.published(), core.term()});
     },
     [=](const ask_progress& question) {
-      if (question.requested && self->state.host->defer_progress) {
+      if (question.requested && !question.is_released && self->state.host->defer_progress) {
         self->state.host->defer_progress(question);
         return;
       }

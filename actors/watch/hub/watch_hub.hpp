@@ -3,6 +3,7 @@
 #include "actors/runtime/counters/meter.hpp"
 #include "actors/watch/events/handles.hpp"
 #include "actors/watch/hub/hub_core.hpp"
+#include "actors/watch/hub/progress_followers.hpp"
 
 #include <caf/stateful_actor.hpp>
 #include <caf/typed_event_based_actor.hpp>
@@ -33,7 +34,7 @@ struct hub_host {
   /// In a relay: returns a revision that may not be published yet. Registrations begin after it,
   /// and the history must serve it. Runs on the hub's thread, and never decreases.
   std::function<std::int64_t()> acknowledged_revision;
-  /// In a relay: takes each `requested` question for progress, and asks it again without that flag
+  /// In a relay: takes each `requested` question for progress, and asks it again as `is_released`
   /// once the upstream's current revision is published. Runs on the hub's thread.
   std::function<void(const ask_progress&)> defer_progress;
   /// Until the applier has caught up: registrations wait, so that nobody takes for news what comes
@@ -44,10 +45,12 @@ struct hub_host {
   std::unordered_map<caf::actor_id, std::size_t> dropped_early;
   /// Whoever waits for progress, in the order of the core's questions.
   std::deque<ask_progress> questions;
+  progress_followers<caf::actor_addr> followers;
   /// What the watchers woken since the last tick hold on to while they run; null: none was woken.
   std::shared_ptr<slice_end> slice;
 
 private:
+  void answer(const ask_progress& question, std::int64_t sent, hub_actor::pointer self);
   void wake(const hub_core<watcher_face>::output& out, caf::execution_unit& where);
 };
 

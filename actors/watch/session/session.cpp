@@ -3,6 +3,7 @@
 #include "actors/scheduler/compact_actor.hpp"
 
 #include <algorithm>
+#include <caf/make_counted.hpp>
 #include <caf/send.hpp>
 #include <chrono>
 #include <utility>
@@ -13,11 +14,9 @@ namespace {
 
 class session_state {
 public:
-  static constexpr const char* name = "watch.session";
-
   session_state(compact_actor& self, const session_config& config)
       : self_(self), call_(config.call), keeper_(config.keeper),
-        context_(std::make_shared<watcher_context>(
+        context_(caf::make_counted<shared_watcher_context>(
           watcher_context{.hub = config.hub,
                           .history = config.history,
                           .session = handle(),
@@ -81,10 +80,6 @@ private:
     core_.on_notice(notice, out_);
   }
 
-  void decide(const marker_passed& passed) {
-    core_.on_marker(passed, out_);
-  }
-
   void decide(const watch_failed& failed) {
     on_failure(failed.reason);
   }
@@ -130,9 +125,9 @@ private:
     message.reply_to = handle();
     message.watches.reserve(step.watches.size());
     for (auto& x : step.watches) {
-      auto watcher = spawn_watcher(
-        self_.home_system(), context_,
-        {x.watch, x.epoch, packed_interest{x.interest}, x.fragment, x.registered, x.slot});
+      auto watcher =
+        spawn_watcher(self_.home_system(), context_,
+                      {x.watch, x.epoch, x.interest, x.fragment, x.registered, x.slot});
       if (watchers_.size() <= x.slot)
         watchers_.resize(x.slot + 1);
       if (x.registered)
@@ -166,11 +161,6 @@ private:
     caf::anon_send(context_->hub, ask_progress{step.round, handle(), step.requested});
   }
 
-  void carry_out(const mark_watchers& step) {
-    for (auto slot : step.slots)
-      caf::anon_send(watchers_[slot], step.marker);
-  }
-
   void carry_out(check_budget_later) {
     caf::delayed_anon_send(handle(), std::chrono::milliseconds{100}, budget_check{});
   }
@@ -194,7 +184,7 @@ private:
   compact_actor& self_;
   call_id call_;
   session_keeper keeper_;
-  std::shared_ptr<const watcher_context> context_;
+  watcher_context_ptr context_;
   session_core core_;
   /// By slot.
   std::vector<watcher_actor> watchers_;

@@ -156,12 +156,15 @@ void session_core::create(const etcdserverpb::WatchCreateRequest& request, const
   }
   if (limits_.authority)
     out.released.pop_back(); // The watch keeps the grant from `take_verdict`.
+  packed_interest packed{interest};
   if (sender || limits_.authority) {
     ranges_.resize(slots_.size());
-    ranges_[x.slot] = packed_interest{interest};
+    ranges_[x.slot] = packed;
   }
+  ++creating_;
+  latest_start_ = std::max(latest_start_, x.from);
   collected_creations_.push_back({id, x.epoch, x.from});
-  collected_.watches.push_back({x.slot, id, x.epoch, std::move(interest), x.fragment, x.from == 0});
+  collected_.watches.push_back({x.slot, id, x.epoch, std::move(packed), x.fragment, x.from == 0});
   slots_[x.slot] = &watches_.emplace(id, x).first->second;
   meter_->watches.watches.add(1);
 }
@@ -207,7 +210,6 @@ void session_core::forget(std::int64_t id, session_output& out, bool confirm, co
   else if (ended_.size() < limits_.max_ended)
     ended_.insert(id);
   move_to(x, state::live);
-  auto was_marked = x.marked;
   slots_[x.slot] = nullptr;
   free_slots_.push_back(x.slot);
   if (limits_.authority)
@@ -216,8 +218,6 @@ void session_core::forget(std::int64_t id, session_output& out, bool confirm, co
     ranges_[x.slot] = {};
   watches_.erase(id);
   meter_->watches.watches.add(-1);
-  if (was_marked && --round_.unpassed == 0)
-    finish_round(out);
 }
 
 void session_core::on_registered(std::int64_t published, std::int64_t floor, term_t term,
@@ -228,7 +228,7 @@ void session_core::on_registered(std::int64_t published, std::int64_t floor, ter
          "watch hub responses are in order");
   auto creations = std::move(awaited_.front().creations);
   awaited_.pop_front();
-  term_ = term;
+  raise_term(term);
   for (const auto& x : creations)
     created(x, published, floor, out);
   resume_some(out);
@@ -271,7 +271,7 @@ void session_core::on_dropped(std::int64_t published, term_t term, session_outpu
     return;
   ensure(!awaited_.empty() && !awaited_.front().cancellations.empty(),
          "watch hub responses are in order");
-  term_ = term;
+  raise_term(term);
   for (const auto& [id, reason] : awaited_.front().cancellations) {
     auto message = response(id, published);
     message.set_canceled(true);
@@ -287,7 +287,7 @@ session_core::watch* session_core::current(std::int64_t id, std::uint64_t epoch)
   return found != watches_.end() && found->second.epoch == epoch ? &found->second : nullptr;
 }
 
-void session_core::deliver(watch_delivery&& delivery, session_output& out) {
+void session_core::on_delivery(watch_delivery&& delivery, session_output& out) {
   auto* x = delivery.slot < slots_.size() ? slots_[delivery.slot] : nullptr;
   // Epochs are unique in a stream, so this also detects a slot that has been reused.
   if (x == nullptr || x->epoch != delivery.epoch)
@@ -302,6 +302,8 @@ void session_core::deliver(watch_delivery&& delivery, session_output& out) {
   }
   x->quiet = false;
   told_ = std::max(told_, delivery.piece.frame ? delivery.piece.frame->revision : delivery.first);
+  if (watches_.size() == 1)
+    reported_ = std::max(reported_, delivery.first);
   meter_->watches.events.add(delivery.events);
   auto bytes = delivery.piece.bytes.size();
   for (const auto& fragment : delivery.more)
@@ -316,8 +318,6 @@ void session_core::deliver(watch_delivery&& delivery, session_output& out) {
 }
 
 void session_core::on_notice(const watch_notice& notice, session_output& out) {
-  // It comes behind what the watcher has delivered.
-  release_later(out);
   auto* x = current(notice.watch, notice.epoch);
   if (x == nullptr)
     return;
@@ -358,6 +358,8 @@ void session_core::enqueue(std::int64_t id, watch& x, std::int64_t from) {
 
 void session_core::move_to(watch& x, state next) {
   auto behind = [](state s) { return s == state::queued || s == state::catching_up; };
+  if (x.now == state::creating)
+    --creating_;
   if (x.now == state::catching_up)
     --catching_up_;
   if (next == state::catching_up)
@@ -402,8 +404,6 @@ void session_core::end(session_output& out) {
   meter_->watches.watches.add(-static_cast<std::int64_t>(watches_.size()));
   watches_.clear();
   slots_.clear();
-  round_.aligned = false;
-  later_.clear();
   hold(-static_cast<std::int64_t>(held_bytes_));
   held_.clear();
   set_unconfirmed(0);
@@ -412,8 +412,13 @@ void session_core::end(session_output& out) {
   out.over = true;
 }
 
-etcdserverpb::WatchResponse session_core::response(std::int64_t id, std::int64_t revision) const {
-  return response_of(identity_, {id, revision, term_});
+etcdserverpb::WatchResponse session_core::response(std::int64_t id, std::int64_t revision) {
+  return response_of(identity_, {id, revision, raise_term()});
+}
+
+term_t session_core::raise_term(term_t seen) {
+  const term_t upstream{limits_.upstream_term ? limits_.upstream_term->load() : 0};
+  return term_ = std::max({term_, seen, upstream});
 }
 
 void session_core::answer(const etcdserverpb::WatchResponse& response, session_output& out) {
@@ -425,6 +430,8 @@ void session_core::answer(const etcdserverpb::WatchResponse& response, session_o
 }
 
 void session_core::answer(watch_piece&& piece, output_charge&& charge, session_output& out) {
+  if (piece.frame)
+    piece.frame->term = raise_term(piece.frame->term);
   if (held_.empty() && unconfirmed_ <= limits_.max_unconfirmed_bytes) {
     send(piece, std::move(charge), out);
     return;

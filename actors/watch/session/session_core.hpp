@@ -2,9 +2,9 @@
 
 #include "actors/admission/output_budget.hpp"
 #include "actors/runtime/counters/meter.hpp"
+#include "actors/watch/events/packed_interest.hpp"
 #include "actors/watch/watch_authority.hpp"
 #include "actors/watch/watch_interest.hpp"
-#include "actors/watch/watcher/packed_interest.hpp"
 #include "actors/watch/watcher/response_encoding.hpp"
 #include "actors/watch/watcher/session_messages.hpp"
 #include "messages/answer_bundle.hpp"
@@ -13,6 +13,7 @@
 #include "messages/rpc.hpp"
 #include "storage/auth/shared_auth_state.hpp"
 
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <list>
@@ -38,7 +39,7 @@ struct enroll_watches {
     watcher_slot slot = 0;
     std::int64_t watch = 0;
     std::uint64_t epoch = 0;
-    watch_interest interest;
+    packed_interest interest;
     bool fragment = false;
     /// Else it starts at a revision of its own, with an order to resume.
     bool registered = true;
@@ -75,11 +76,6 @@ struct begin_round {
   bool requested = false;
 };
 
-struct mark_watchers {
-  std::vector<watcher_slot> slots;
-  progress_marker marker;
-};
-
 /// Call `on_budget_check` after 100 ms.
 struct check_budget_later {};
 
@@ -91,7 +87,7 @@ struct request_access {
 };
 
 using session_step = std::variant<enroll_watches, end_watches, order_watcher, begin_round,
-                                  mark_watchers, check_budget_later, request_access>;
+                                  check_budget_later, request_access>;
 
 /// Keeps responses counted in the output budget on their way from a session to the edge.
 struct output_charges {
@@ -126,7 +122,7 @@ struct session_limits {
   /// stream would drop most of their events again. New watches do not wait.
   std::size_t max_resumed = 16;
   /// Watchers of the node; counted by `watch_counters::watches`.
-  std::int64_t max_watches = 4'000'000;
+  std::int64_t max_watches = INT64_MAX;
   /// Ids of watches that ended by themselves, per stream; beyond it they are free at once.
   std::size_t max_ended = 10'000;
   /// Progress requests that wait for their answer; one more is passed over.
@@ -147,6 +143,8 @@ struct session_limits {
   /// Memory of the requests that queue up while the authority decides. Beyond it the stream ends
   /// as overloaded.
   std::size_t max_deferred_bytes = std::size_t{32} << 20;
+  /// In a relay: the highest term that it has seen upstream. No response has a lower one.
+  std::shared_ptr<const std::atomic<std::uint64_t>> upstream_term = {};
 };
 
 /// Returns what a create request asks to watch.
@@ -188,7 +186,6 @@ public:
 
   void on_delivery(watch_delivery&& delivery, session_output& out);
   void on_notice(const watch_notice& notice, session_output& out);
-  void on_marker(const marker_passed& passed, session_output& out);
 
   /// The hub's answers to `enroll_watches`, to `end_watches` with `confirm` and to `begin_round`;
   /// fields as there. Those to the first two come in the order of the steps.
@@ -227,10 +224,6 @@ private:
     bool progress_notify = false;
     /// No events since the last interval of progress notifications.
     bool quiet = false;
-    /// The present round tells it of its progress.
-    bool due = false;
-    /// The marker of the present round is on its way.
-    bool marked = false;
     /// It was told to resume, which makes it register itself.
     bool resumed = false;
     std::uint64_t epoch = 0;
@@ -262,14 +255,8 @@ private:
   struct progress_round {
     bool runs = false;
     std::uint64_t number = 0;
-    std::int64_t published = 0;
-    std::size_t unpassed = 0;
     /// Of the client, for the whole stream.
     std::size_t requests = 0;
-    bool all_in_sync = true;
-    /// What is later than `published` waits for the end of the round, or the client would be told
-    /// less than what it has seen.
-    bool aligned = false;
     /// Those with progress_notify that are quiet get a message each.
     bool periodic = false;
   };
@@ -319,9 +306,10 @@ private:
   void resume(watch& x, session_output& out);
 
   void start_round(session_output& out);
-  void finish_round(session_output& out);
-  void release_later(session_output& out);
-  void deliver(watch_delivery&& delivery, session_output& out);
+  /// Whether every watch that the client knows has been given its events up to `published`.
+  bool is_in_sync(std::int64_t published);
+  void report_progress(std::int64_t published, session_output& out);
+  void notify_quiet_watches(std::int64_t published, session_output& out);
 
   void confirm_silence(session_output& out);
   /// The client has too much unread output to be sent more. A `writable` follows when it reads on.
@@ -329,7 +317,9 @@ private:
   /// Returns nothing if the budget has no room; a budget check follows.
   std::optional<output_charge> charge_for(const watch_delivery& delivery, session_output& out);
   void request_budget_check(session_output& out);
-  etcdserverpb::WatchResponse response(std::int64_t id, std::int64_t revision) const;
+  etcdserverpb::WatchResponse response(std::int64_t id, std::int64_t revision);
+  /// Returns the term for the next response, which is at least `seen`.
+  term_t raise_term(term_t seen = {});
   void answer(const etcdserverpb::WatchResponse& response, session_output& out);
   void answer(watch_piece&& piece, output_charge&& charge, session_output& out);
   void send_held(session_output& out);
@@ -377,6 +367,7 @@ private:
 
   /// Watches to resume, oldest first; one that has gone or moved on meanwhile is passed over.
   std::list<std::pair<std::int64_t, std::uint64_t>> queue_;
+  std::size_t creating_ = 0;
   std::size_t catching_up_ = 0;
   /// Queued or catching up.
   std::size_t behind_ = 0;
@@ -406,18 +397,18 @@ private:
   /// Since the last answer that was sent, messages were taken that have none.
   bool silent_ = false;
   bool over_ = false;
-  /// As last heard of the hub.
+  /// The highest term received.
   term_t term_;
 
   progress_round round_;
-  /// Events that wait for the end of the present round.
-  std::vector<watch_delivery> later_;
-  std::size_t later_bytes_ = 0;
+  /// No watch starts after this revision.
+  std::int64_t latest_start_ = 0;
+  /// The client knows that all its watches have reached this revision.
+  std::int64_t reported_ = 0;
   /// The highest revision the client has heard of, by events or by the answer to a creation.
   std::int64_t told_ = 0;
   /// Rounds in a row that would have said less.
   unsigned overtaken_ = 0;
-  std::uint64_t rounds_ = 0;
   std::size_t progress_requests_ = 0;
   bool progress_due_ = false;
 

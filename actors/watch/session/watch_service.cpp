@@ -1,13 +1,13 @@
 #include "actors/watch/session/watch_service.hpp"
 
 #include "actors/runtime/failure/failure.hpp"
+#include "actors/scheduler/holding_message.hpp"
 #include "actors/scheduler/indexed_behavior.hpp"
 #include "actors/scheduler/opt_in.hpp"
 #include "actors/watch/health_refusal.hpp"
 
 #include <algorithm>
 #include <caf/actor_cast.hpp>
-#include <caf/mailbox_element.hpp>
 #include <caf/make_message.hpp>
 #include <caf/send.hpp>
 #include <iterator>
@@ -20,35 +20,6 @@ namespace {
 using service_pointer = watch_service_actor::stateful_pointer<watch_service_state>;
 
 constexpr std::chrono::milliseconds least_progress_interval{100};
-
-/// A message that holds its charges until the receiver has handled it. By then an edge has made its
-/// own charges, so the answers are counted without a gap.
-class charged_message final : public caf::mailbox_element {
-public:
-  charged_message(caf::message content, output_charges&& charges)
-      : caf::mailbox_element(nullptr, caf::make_message_id(), {}), message_(std::move(content)),
-        charges_(std::move(charges)) {}
-
-  caf::type_erased_tuple& content() override {
-    return message_.content();
-  }
-
-  const caf::type_erased_tuple& content() const override {
-    return message_.content();
-  }
-
-  caf::message move_content_to_message() override {
-    return std::move(message_);
-  }
-
-  caf::message copy_content_to_message() const override {
-    return message_;
-  }
-
-private:
-  caf::message message_;
-  output_charges charges_;
-};
 
 time_point next_progress(watch_service_host& host) {
   std::chrono::nanoseconds interval =
@@ -72,6 +43,7 @@ void open_session(service_pointer self, const call_event& opening) {
   auto session = spawn_session(self->home_system(), config);
   host.streams[call] = {session, host.timers.emplace(next_progress(host), call),
                         opening.metadata && opening.metadata->require_leader,
+                        opening.metadata && opening.metadata->moves_watches,
                         opening.metadata && !opening.metadata->relay_path.empty()};
   host.meter->watches.streams.add(1);
 }
@@ -155,8 +127,9 @@ void send_to_edges(watch_service_host& host) {
     if (edge == host.edges.end())
       continue;
     outgoing.charges.budget = host.config.limits.budget;
-    caf::mailbox_element_ptr message{new charged_message{
-      caf::make_message(std::move(outgoing.message)), std::move(outgoing.charges)}};
+    // The edge makes its own charges before these end, so the answers are counted without a gap.
+    auto message = holding_message<output_charges>::make(
+      caf::make_message(std::move(outgoing.message)), std::move(outgoing.charges));
     caf::actor_cast<caf::abstract_actor*>(edge->second)->enqueue(std::move(message), nullptr);
   }
 }
@@ -180,6 +153,10 @@ void on_status(watch_service_host& host, const raft_status& status) {
     host.leaderless_since.reset();
   else if (!host.leaderless_since)
     host.leaderless_since = host.time->now();
+  if (!status.is_cut_off)
+    host.next_move.reset();
+  else if (!host.next_move)
+    host.next_move = host.time->now();
 }
 
 /// Ends each stream for which `error_of(stream)` is an error.
@@ -199,12 +176,24 @@ void end_streams(service_pointer self, ErrorOf error_of, const std::string& deta
   }
 }
 
-/// Their clients look for a member that has a leader; the other streams go on when there is one.
+/// A client that finds no better member comes back, and is sent away again at doubling intervals,
+/// because the others may have elected a leader meanwhile.
 void end_streams_without_leader(service_pointer self) {
-  const auto& host = *self->state.host;
-  if (host.leaderless_since && host.time->now() - *host.leaderless_since >= host.config.leader_loss)
-    end_streams(self,
-                [](const auto& x) { return x.require_leader ? errc::no_leader : errc::none; });
+  auto& host = *self->state.host;
+  if (!host.leaderless_since)
+    return;
+  const auto now = host.time->now();
+  const auto leaderless_for = now - *host.leaderless_since;
+  const bool is_lost = leaderless_for >= host.config.leader_loss;
+  const bool moves_all = host.next_move && now >= *host.next_move;
+  if (moves_all)
+    host.next_move = now + std::max(leaderless_for, 3 * host.config.leader_loss);
+  if (is_lost || moves_all)
+    end_streams(self, [&](const auto& x) {
+      if (is_lost && x.require_leader)
+        return x.can_move ? errc::not_serving : errc::no_leader;
+      return moves_all && x.can_move ? errc::not_serving : errc::none;
+    });
 }
 
 void notify_progress(watch_service_host& host) {
@@ -264,11 +253,16 @@ watch_service_behavior(service_pointer self, const std::shared_ptr<watch_service
         "relay: the upstream watch was interrupted");
     },
     [=](const service::edge_joined& edge) { self->state.host->edges[edge.edge] = edge.handle; },
-    [=](const raft_status& status) { on_status(*self->state.host, status); },
+    [=](const raft_status& status) {
+      on_status(*self->state.host, status);
+      end_streams_without_leader(self);
+    },
     [=](const auth_update& update) { on_auth_update(*self->state.host, update.state); },
     [=](const member_health& health) {
       if (!health.keeps_watches)
-        end_streams(self, [&](const auto& x) { return refusal_for(health, x.require_leader); });
+        end_streams(self, [&](const auto& x) {
+          return refusal_for(health, x.require_leader && !x.can_move);
+        });
     },
     [=](const tick&) {
       notify_progress(*self->state.host);

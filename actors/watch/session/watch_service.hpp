@@ -33,7 +33,7 @@ struct end_relay_streams {};
 using watch_service_actor = caf::typed_actor<
   // From the service: events of streams, in order per stream.
   caf::reacts_to<call_batch>,
-  // From the service: another leader, or none.
+  // From the service: another leader, or none; whether the member is cut off.
   caf::reacts_to<raft_status>,
   // From the service: wakes the sessions whose permissions have changed.
   caf::reacts_to<auth_update>,
@@ -78,6 +78,8 @@ struct watch_service_host {
     session_actor session;
     std::multimap<time_point, call_id>::iterator timer;
     bool require_leader = false;
+    /// See `call_metadata::moves_watches`.
+    bool can_move = false;
     bool from_relay = false;
     /// The last sender of a message that was known by name; null if there was none.
     caller_ptr user = {};
@@ -92,6 +94,8 @@ struct watch_service_host {
   auth::auth_state_ptr auth;
   /// No leader since then, if there is none.
   std::optional<time_point> leaderless_since;
+  /// While the member is cut off: when the streams that can move are ended next.
+  std::optional<time_point> next_move;
 
   struct outgoing {
     rpc_answers message;

@@ -1,6 +1,7 @@
 #include "actors/watch/watcher/job_train.hpp"
 
 #include "actors/scheduler/compact_actor.hpp"
+#include "actors/scheduler/holding_message.hpp"
 #include "actors/scheduler/run_queue.hpp"
 
 #include <algorithm>
@@ -27,9 +28,12 @@ job_train::~job_train() {
 }
 
 void job_train::send(caf::abstract_actor* receiver, const caf::message& message) {
-  auto* claimed = compact_actor::try_claim(receiver);
+  auto* claimed = compact_actor::from(receiver);
   if (claimed == nullptr)
     return receiver->enqueue(nullptr, caf::make_message_id(), message, this);
+  if (!claimed->try_claim())
+    return receiver->enqueue(holding_message<std::shared_ptr<const void>>::make(message, token_),
+                             this);
   const auto* content = message.cvals().get();
   if (messages_.empty() || messages_.back().cvals().get() != content)
     messages_.push_back(message);
@@ -96,9 +100,8 @@ void job_train::deliver(const delivery_sink& session, watch_delivery&& what) {
 
 void job_train::run(entry next, caf::execution_unit& context, std::size_t max_throughput) {
   const auto [job, content] = next;
-  const auto result = content != nullptr
-                        ? static_cast<compact_actor*>(job)->resume_with(*content, this)
-                        : job->resume(this, max_throughput);
+  const auto result = content != nullptr ? static_cast<compact_actor*>(job)->resume_with(*content)
+                                         : job->resume(this, max_throughput);
   // The scheduler's own reference to the job goes on to it, or ends here.
   if (result == resume_later)
     context.exec_later(job);

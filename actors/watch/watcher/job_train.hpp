@@ -31,7 +31,8 @@ public:
   /// Jobs that have not run are given up as the scheduler gives up its own.
   ~job_train() override;
 
-  /// Sends `message`. An idle receiver will run in this train.
+  /// Sends `message`. An idle receiver will run in this train. A busy compact actor holds the token
+  /// until it has handled the message.
   void send(caf::abstract_actor* receiver, const caf::message& message);
 
   /// Hands the train to `context`. Nothing is added from outside afterwards.

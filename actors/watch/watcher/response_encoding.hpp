@@ -1,7 +1,7 @@
 #pragma once
 
 #include "actors/watch/event_batch.hpp"
-#include "actors/watch/watcher/packed_interest.hpp"
+#include "actors/watch/events/packed_interest.hpp"
 #include "actors/watch/watcher/session_messages.hpp"
 #include "messages/ids.hpp"
 #include "messages/proto/rpc.pb.h"

@@ -32,11 +32,6 @@ struct watch_order {
   std::int64_t from = 0;
 };
 
-/// From session to watcher: to be answered with `marker_passed`, behind all that was delivered.
-struct progress_marker {
-  std::uint64_t round = 0;
-};
-
 /// What a `WatchResponse` says beside its events.
 struct response_frame {
   std::int64_t watch = 0;
@@ -120,16 +115,6 @@ struct watch_notice {
   std::uint64_t epoch = 0;
   std::int64_t revision = 0;
   errc error = errc::none;
-};
-
-/// From watcher to session.
-struct marker_passed {
-  std::int64_t watch = 0;
-  std::uint64_t epoch = 0;
-  std::uint64_t round = 0;
-  /// Nothing lies between it and the live events: what the hub had sent before the marker has gone
-  /// to the session.
-  bool in_sync = false;
 };
 
 } // namespace troupe::watch

@@ -13,8 +13,6 @@ namespace {
 
 class subscriber_state {
 public:
-  static constexpr const char* name = "watch.subscriber";
-
   subscriber_state(compact_actor& self, hub_actor hub, history_actor history,
                    std::shared_ptr<subscriber_sink> sink, watch_interest interest,
                    std::int64_t start_revision)

@@ -23,15 +23,12 @@ std::size_t history_part_bytes(const watcher_context& context) {
 
 class watcher_state {
 public:
-  static constexpr const char* name = "watch.watcher";
-
-  watcher_state(compact_actor& self, std::shared_ptr<const watcher_context> context,
-                watcher_config config)
-      : self_(self), context_(std::move(context)), config_(std::move(config)),
-        position_(config_.registered ? cursor::registered_by_another() : cursor{}) {}
+  watcher_state(compact_actor& self, watcher_context_ptr context, watcher_config config)
+      : self_(self), context_(std::move(context)), watch_(config.watch), epoch_(config.epoch),
+        position_(config.registered ? cursor::registered_by_another() : cursor{}),
+        interest_(std::move(config.interest)), fragment_(config.fragment), slot_(config.slot) {}
 
   void on(const watch_events& events) {
-    term_ = std::max(term_, events.batch->term);
     cursor_output out;
     if (events.gap && position_.live()) {
       // The session decides who reads when.
@@ -52,7 +49,6 @@ public:
   }
 
   void on(const watches_registered& done) {
-    term_ = std::max(term_, done.term);
     cursor_output out;
     position_.on_registered(done.published, done.floor, out);
     carry_out(out);
@@ -62,12 +58,12 @@ public:
     cursor_output out;
     switch (order.kind) {
     case watch_order::what::pause:
-      config_.epoch = order.epoch;
+      epoch_ = order.epoch;
       catching_up_ = false;
       position_.pause(out);
       break;
     case watch_order::what::resume:
-      config_.epoch = order.epoch;
+      epoch_ = order.epoch;
       catching_up_ = true;
       position_.resume(order.from, out);
       break;
@@ -79,11 +75,6 @@ public:
       return;
     }
     carry_out(out);
-  }
-
-  void on(const progress_marker& marker) {
-    caf::anon_send(context_->session,
-                   marker_passed{config_.watch, config_.epoch, marker.round, position_.live()});
   }
 
   void on_failure(const caf::error& reason) {
@@ -100,26 +91,24 @@ private:
   }
 
   void notify(watch_notice::what kind, std::int64_t revision = 0, errc error = errc::none) {
-    caf::anon_send(context_->session,
-                   watch_notice{kind, config_.watch, config_.epoch, revision, error});
+    caf::anon_send(context_->session, watch_notice{kind, watch_, epoch_, revision, error});
   }
 
   void deliver(const cursor_events& x, event_span span) {
     const auto& events = x.events;
     // Clients resume from a header's revision, so only the last response of a catch-up may name
     // the store's, as etcd's does.
-    const bool ends_catch_up =
-      x.from_history && x.upto == position_.target() && span.last == events.size();
-    response_frame frame{.watch = config_.watch,
+    const bool ends_catch_up = x.ends_history && span.last == events.size();
+    response_frame frame{.watch = watch_,
                          .revision = ends_catch_up ? x.upto : events[span.last - 1].change.at.main,
-                         .term = term_};
-    watch_delivery delivery{.watch = config_.watch,
-                            .epoch = config_.epoch,
+                         .term = events.batch->term};
+    watch_delivery delivery{.watch = watch_,
+                            .epoch = epoch_,
                             .first = events[span.first].change.at.main,
                             .events = span.last - span.first,
-                            .slot = config_.slot};
-    if (!encode_events(events, config_.interest, context_->identity, frame,
-                       config_.fragment ? context_->fragment_bytes : 0, delivery, span,
+                            .slot = slot_};
+    if (!encode_events(events, interest_, context_->identity, frame,
+                       fragment_ ? context_->fragment_bytes : 0, delivery, span,
                        x.from_history ? revision_grouping::joined
                                       : revision_grouping::one_response_each))
       return;
@@ -133,18 +122,17 @@ private:
   void carry_out(const cursor_output& out) {
     for (const auto& x : out.events) {
       for (event_span span{0, 0}; span.last < x.events.size();) {
-        span = next_response(x.events, config_.interest, span.last);
+        span = next_response(x.events, interest_, span.last);
         deliver(x, span);
       }
     }
     if (out.drop)
       drop();
     if (out.enroll)
-      caf::anon_send(context_->hub,
-                     register_watches{{{config_.interest.unpack(), handle()}}, handle()});
+      caf::anon_send(context_->hub, register_watches{{{interest_, handle()}}, handle()});
     if (out.read)
       caf::anon_send(context_->history,
-                     read_history{out.read->request, config_.interest.unpack(), out.read->first,
+                     read_history{out.read->request, interest_.unpack(), out.read->first,
                                   out.read->last, history_part_bytes(*context_), handle(),
                                   /*encoded_only=*/true});
     if (out.ended)
@@ -154,19 +142,20 @@ private:
   }
 
   compact_actor& self_;
-  std::shared_ptr<const watcher_context> context_;
-  watcher_config config_;
+  watcher_context_ptr context_;
+  std::int64_t watch_;
+  std::uint64_t epoch_;
   cursor position_;
-  /// The highest term received.
-  term_t term_;
+  [[no_unique_address]] packed_interest interest_;
+  bool fragment_;
   /// The session is waiting for `caught_up`.
   bool catching_up_ = false;
+  std::uint32_t slot_;
 };
 
 } // namespace
 
-watcher_actor spawn_watcher(caf::actor_system& system,
-                            const std::shared_ptr<const watcher_context>& context,
+watcher_actor spawn_watcher(caf::actor_system& system, const watcher_context_ptr& context,
                             watcher_config config) {
   using actor_type = typed_compact_actor<watcher_actor, watcher_state>;
   static_assert(sizeof(caf::actor_storage<actor_type>) <= max_watcher_bytes);

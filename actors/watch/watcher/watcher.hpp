@@ -7,11 +7,12 @@
 #include "actors/watch/watcher/session_messages.hpp"
 
 #include <caf/error.hpp>
+#include <caf/ref_counted.hpp>
 #include <caf/stateful_actor.hpp>
 #include <caf/typed_event_based_actor.hpp>
 #include <cstddef>
 #include <cstdint>
-#include <memory>
+#include <utility>
 
 namespace troupe::watch {
 
@@ -21,14 +22,12 @@ struct watch_failed {
 };
 
 /// What a watcher needs of its session.
-using delivery_sink =
-  caf::typed_actor<caf::reacts_to<watch_deliveries>, caf::reacts_to<watch_notice>,
-                   caf::reacts_to<marker_passed>, caf::reacts_to<watch_failed>>;
+using delivery_sink = caf::typed_actor<caf::reacts_to<watch_deliveries>,
+                                       caf::reacts_to<watch_notice>, caf::reacts_to<watch_failed>>;
 
 /// One watch of a client: takes its events from the hub and the history, in order, and hands them
 /// to its session as encoded answers.
-using watcher_actor =
-  watcher_face::extend<caf::reacts_to<watch_order>, caf::reacts_to<progress_marker>>;
+using watcher_actor = watcher_face::extend<caf::reacts_to<watch_order>>;
 
 /// What all watchers of one session share.
 struct watcher_context {
@@ -43,6 +42,13 @@ struct watcher_context {
   metrics::meter meter;
 };
 
+/// Counts its references itself, so that a watcher needs only one pointer to it.
+struct shared_watcher_context : caf::ref_counted, watcher_context {
+  explicit shared_watcher_context(watcher_context shared) : watcher_context(std::move(shared)) {}
+};
+
+using watcher_context_ptr = caf::intrusive_ptr<shared_watcher_context>;
+
 struct watcher_config {
   std::int64_t watch = 0;
   std::uint64_t epoch = 0;
@@ -54,19 +60,16 @@ struct watcher_config {
   std::uint32_t slot = 0;
 };
 
-/// Bounds the size of a watcher actor with its control block and state.
-inline constexpr std::size_t max_watcher_bytes = 512;
+/// Bounds the size of a watcher actor with its control block and state. A size class of jemalloc.
+inline constexpr std::size_t max_watcher_bytes = 224;
 
 /// Spawns a watcher, which is a `compact_actor`.
-watcher_actor spawn_watcher(caf::actor_system& system,
-                            const std::shared_ptr<const watcher_context>& context,
+watcher_actor spawn_watcher(caf::actor_system& system, const watcher_context_ptr& context,
                             watcher_config config);
 
 } // namespace troupe::watch
 
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::watch::watch_failed)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::watch::watch_order)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::watch::progress_marker)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::watch::watch_deliveries)
 CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::watch::watch_notice)
-CAF_ALLOW_UNSAFE_MESSAGE_TYPE(troupe::watch::marker_passed)

@@ -243,7 +243,8 @@ troupepb::ClusterStatus fetch_cluster_status(context& it) {
   else if (!unchecked.empty() && !cluster.degraded())
     add_first(cluster, "endpoint_unchecked", troupepb::Finding::WARNING,
               fmt::format("No status from {}", fmt::join(unchecked, ", ")),
-              "It may not belong to this cluster. Check --endpoints and the credentials.");
+              "It may be at its limit of connections, or not belong to this cluster. Check its log, "
+              "--endpoints and the credentials.");
   return cluster;
 }
 

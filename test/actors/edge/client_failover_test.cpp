@@ -151,6 +151,33 @@ TEST(client_failover, new_connections_are_served_late_for_a_while) {
   EXPECT_TRUE(is_ready(later));
 }
 
+TEST(client_failover, only_the_calls_that_waited_for_a_delayed_connection_have_returned) {
+  const auto has_returned = [](conversation& on) {
+    on.peer.call(put, framed("x"), true, clientv3);
+    on.run();
+    return on.take().at(0).metadata->has_returned;
+  };
+  conversation c;
+  EXPECT_FALSE(has_returned(c));
+  refuse(c, put, jetcd);
+  conversation delayed{c};
+  delayed.run();
+  delayed.pass(reconnect_gate::delay);
+  EXPECT_TRUE(has_returned(delayed));
+  delayed.pass(reconnect_gate::return_time);
+  EXPECT_FALSE(has_returned(delayed));
+}
+
+TEST(client_failover, the_login_of_a_watch_with_hasleader_tries_other_endpoints_first) {
+  constexpr auto login = "/etcdserverpb.Auth/Authenticate";
+  auto fields = clientv3;
+  fields.emplace_back("hasleader", "true");
+  conversation c;
+  EXPECT_EQ(refuse(c, login, fields, errc::no_leader).error, std::uint32_t{NGHTTP2_REFUSED_STREAM});
+  conversation returned{c};
+  EXPECT_EQ(refuse(returned, login, fields, errc::no_leader).status(), "14 etcdserver: no leader");
+}
+
 TEST(reconnect_gate, closes_one_connection_of_the_host_for_each_client_that_needs_it) {
   reconnect_gate gate;
   time_point now{1h};

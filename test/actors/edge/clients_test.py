@@ -392,14 +392,17 @@ class Places(unittest.TestCase):
             client = Client(server.port)
             self.assertEqual(client.unary()(b"x", timeout=PATIENCE_SECONDS), b"x")
             alone = server.descriptors()
-            for _ in range(800):
+
+            def is_served():
                 crowd.append(server.connect())
-                crowd[-1].sendall(PREFACE + SETTINGS)
+                with contextlib.suppress(ConnectionError):
+                    crowd[-1].sendall(PREFACE + SETTINGS)
+                    return bool(crowd[-1].recv(100))
+                return False
+
             # Clients may have all but 150; they get no more as time passes.
+            self.assertEqual([is_served() for _ in range(800)], [True] * 549 + [False] * 251)
             full = alone + 549
-            deadline = time.monotonic() + PATIENCE_SECONDS
-            while server.descriptors() < full and time.monotonic() < deadline:
-                time.sleep(0.1)
             before = server.cpu_seconds()
             time.sleep(1)
             self.assertEqual(server.descriptors(), full)
@@ -407,8 +410,10 @@ class Places(unittest.TestCase):
             self.assertEqual(client.unary()(b"x", timeout=PATIENCE_SECONDS), b"x")
             for one in crowd[:400]:
                 one.close()
-            # Those who waited are served now.
-            self.assertTrue(crowd[-1].recv(100))
+            deadline = time.monotonic() + PATIENCE_SECONDS
+            while not is_served():
+                self.assertLess(time.monotonic(), deadline)
+                time.sleep(0.1)
             client.channel.close()
         finally:
             for one in crowd:

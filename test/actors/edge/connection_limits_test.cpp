@@ -115,6 +115,21 @@ TEST(limits, an_observer_who_stands_still_is_kept_until_the_end) {
   is_kept_until_its_end("/v3electionpb.Election/Observe", true);
 }
 
+TEST(limits, a_range_stream_waits_for_a_slow_reader_until_it_is_evicted) {
+  conversation c{{}, 1'000, false};
+  const auto id = c.peer.call("/etcdserverpb.KV/RangeStream", framed("x"));
+  c.run();
+  c.answer(message_to({7, 42, id}, std::string(100'000, 'a')));
+  c.pass(24h);
+  c.answer(reply_with({7, 42, id}, blob{std::string(100'000, 'b')}));
+  c.pass(24h);
+  EXPECT_FALSE(c.peer.of(id).closed);
+  c.link.evict(id, c.now, c.out);
+  c.run();
+  EXPECT_TRUE(c.peer.of(id).closed);
+  EXPECT_EQ(c.shared.output->used(), 0U);
+}
+
 TEST(limits, beyond_twice_the_room_everybody_is_refused) {
   EXPECT_FALSE(edge_shared::refuses(1'600, 1'600, 1'600));
   EXPECT_FALSE(edge_shared::refuses(1'601, 1'600, 100));
@@ -123,7 +138,7 @@ TEST(limits, beyond_twice_the_room_everybody_is_refused) {
   EXPECT_TRUE(edge_shared::refuses(3'202, 1'600, 0));
 }
 
-// A range that comes in pieces, a snapshot: the producer waits for the client.
+// A snapshot: the producer waits for the client.
 TEST(limits, a_stream_whose_answers_nobody_takes_is_given_up_before_its_end) {
   conversation c{{}, 1'000, false};
   auto stuck = c.peer.call(snapshot, framed("x"));

@@ -97,7 +97,7 @@ TEST_F(edge_broker_test, a_closed_connection_cancels_its_calls_and_its_number_is
   EXPECT_EQ(other.of(next.stream).data, "");
 }
 
-TEST_F(edge_broker_test, accepts_so_many_per_tick_and_pauses_at_the_limit) {
+TEST_F(edge_broker_test, accepts_so_many_per_tick_and_rejects_those_beyond_the_limit) {
   config.accepts_per_tick = 2;
   config.max_connections = 3;
   start();
@@ -109,11 +109,12 @@ TEST_F(edge_broker_test, accepts_so_many_per_tick_and_pauses_at_the_limit) {
   EXPECT_FALSE(mpx.passive_mode(acceptor));
   auto last = connect(12);
   pass(config.tick);
-  EXPECT_TRUE(mpx.passive_mode(acceptor)) << "three in all";
-  EXPECT_GE(counters->accept_pauses.get(), 1u);
+  EXPECT_TRUE(mpx.stopped_reading(connect(13))) << "three in all";
+  EXPECT_EQ(counters->connections_rejected.get(), 1u);
   mpx.impl_ptr(last)->io_failure(&mpx, caf::io::network::operation::read);
   pass(config.tick);
-  EXPECT_FALSE(mpx.passive_mode(acceptor));
+  EXPECT_FALSE(mpx.stopped_reading(connect(14)));
+  EXPECT_EQ(counters->connections_open.get(), 3u);
 }
 
 TEST_F(edge_broker_test, deadlines_are_kept_by_the_tick) {

@@ -16,7 +16,7 @@ struct forwarder_test : testing::Test {
     subject = std::make_shared<forwarder>(
       callers, *upstream.monitor, std::move(config),
       forwarder_handlers{
-        .on_revision = [this](std::int64_t revision) { noted_revision = revision; },
+        .on_header = [this](const auto& header) { noted_revision = header.revision(); },
         .on_compaction = [this](std::int64_t revision) { compacted = revision; },
         .send =
           [this](std::vector<rpc_answer>&& more) {

@@ -152,6 +152,14 @@ TEST_F(watch_validator_test, sees_progress_that_falls_back) {
   EXPECT_EQ(violation(), "stream 1 watch 0: progress at 1 after an event at 2");
 }
 
+TEST_F(watch_validator_test, sees_progress_below_earlier_progress) {
+  ask("key: 'quiet'");
+  get("header { revision: 1 } created: true");
+  get("header { revision: 3 } watch_id: -1");
+  get("header { revision: 2 } watch_id: -1");
+  EXPECT_EQ(violation(), "stream 1 watch 0: progress at 2 after the watch had passed 3");
+}
+
 TEST_F(watch_validator_test, sees_the_future) {
   watch_all();
   get("header { revision: 6 }");

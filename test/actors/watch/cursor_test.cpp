@@ -1,5 +1,5 @@
 #include "actors/watch/cursor.hpp"
-#include "actors/watch/watcher/packed_interest.hpp"
+#include "actors/watch/events/packed_interest.hpp"
 
 #include <algorithm>
 #include <deque>

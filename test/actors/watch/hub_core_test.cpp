@@ -146,8 +146,23 @@ TEST(hub_core, progress_comes_behind_what_was_published_before_the_question) {
   EXPECT_EQ(hub.sent.size(), 2u);
   hub.tick();
   EXPECT_EQ(hub.sent.size(), 3u);
+  EXPECT_EQ(hub.progress.size(), 1u) << "the last watcher has not run";
+  hub.tick();
+  EXPECT_EQ(hub.progress, (std::vector<std::int64_t>{1, 2}));
   // The batch that concerned nobody was done with, too.
-  EXPECT_EQ(hub.progress, (std::vector<std::int64_t>{1, 3}));
+  EXPECT_EQ(hub.core.sent(), 3);
+}
+
+TEST(hub_core, sends_no_later_event_until_it_has_answered_a_question) {
+  hub hub;
+  hub.watch(1, interest_in("a"));
+  hub.publish({put(2, "a")});
+  hub.ask();
+  hub.publish({put(3, "a", 2)});
+  EXPECT_EQ(hub.heard_by(1), texts{"a@2"});
+  hub.tick();
+  EXPECT_EQ(hub.progress, std::vector<std::int64_t>{2});
+  EXPECT_EQ(hub.heard_by(1), texts{"a@3"});
 }
 
 TEST(hub_core, compares_what_has_waited_in_parts) {

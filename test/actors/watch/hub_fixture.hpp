@@ -101,7 +101,7 @@ struct hub {
     }
     EXPECT_EQ(woken, out.watchers.size());
     largest_slice = std::max(largest_slice, woken);
-    progress.insert(progress.end(), out.progress_answers, core.sent());
+    progress.insert(progress.end(), out.progress_answers, out.progress);
     if (out.to_fill) {
       EXPECT_FALSE(asked.has_value()) << "one at a time";
       asked = std::move(out.to_fill);

@@ -19,7 +19,7 @@ using testing::IsEmpty;
 /// Notes its name, and passes a tick on within its context.
 using passer = caf::typed_actor<caf::reacts_to<tick>>;
 
-using test_session = test::recorder<watch_deliveries, watch_notice, marker_passed, watch_failed>;
+using test_session = test::recorder<watch_deliveries, watch_notice, watch_failed>;
 
 std::vector<std::int64_t> watches_of(const std::optional<watch_deliveries>& message) {
   std::vector<std::int64_t> result;

@@ -155,7 +155,7 @@ TEST_F(remote_face_test, a_subscriber_gets_the_past_and_what_happens) {
   auto& program = new_subscriber();
   say(program, subscribe_v1{.key = "a", .range_end = "c", .deletions = false, .start_revision = 5});
   ASSERT_EQ(hub.all<register_watches>().size(), 1U);
-  EXPECT_EQ(hub.all<register_watches>()[0].watches.at(0).interest,
+  EXPECT_EQ(hub.all<register_watches>()[0].watches.at(0).interest.unpack(),
             (watch_interest{.keys = mvcc::key_range::of("a", "c"), .deletions = false}));
   auto watcher = registered(10);
   EXPECT_EQ(program.take<started_v1>(), started_v1{10});

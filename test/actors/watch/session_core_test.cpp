@@ -11,7 +11,7 @@ TEST_F(session, a_watch_is_created_at_the_revision_it_was_registered_at) {
   ASSERT_TRUE(step);
   ASSERT_EQ(step->watches.size(), 1u);
   EXPECT_EQ(step->watches[0].watch, 0);
-  EXPECT_EQ(step->watches[0].interest, (watch_interest{mvcc::key_range::of("k", "")}));
+  EXPECT_EQ(step->watches[0].interest.unpack(), (watch_interest{mvcc::key_range::of("k", "")}));
   EXPECT_TRUE(step->watches[0].registered);
   nothing_more();
   registered(100);
@@ -85,11 +85,11 @@ TEST_F(session, the_interest_is_what_was_asked_for) {
   x.set_fragment(true);
   x.add_filters(etcdserverpb::WatchCreateRequest::NOPUT);
   auto opened = open(request);
-  EXPECT_EQ(opened.interest.keys.begin, std::string(1, '\0'));
-  EXPECT_FALSE(opened.interest.keys.end);
-  EXPECT_FALSE(opened.interest.puts);
-  EXPECT_TRUE(opened.interest.deletions);
-  EXPECT_TRUE(opened.interest.previous);
+  EXPECT_EQ(opened.interest.unpack().keys.begin, std::string(1, '\0'));
+  EXPECT_FALSE(opened.interest.unpack().keys.end);
+  EXPECT_FALSE(opened.interest.unpack().puts);
+  EXPECT_TRUE(opened.interest.unpack().deletions);
+  EXPECT_TRUE(opened.interest.unpack().previous);
   EXPECT_TRUE(opened.fragment);
 }
 
@@ -142,8 +142,7 @@ TEST_F(session, what_has_no_answer_is_confirmed_by_the_next_one_if_that_is_to_co
   registered();
   EXPECT_TRUE(answer()->created());
   send(progress());
-  core.on_progress_point(take<begin_round>()->round, 120, {}, out);
-  auto marks = take<mark_watchers>();
+  take<begin_round>();
   send_all({cancel(5), cancel(0)});
   take<end_watches>();
   nothing_more();

@@ -92,8 +92,6 @@ TEST_F(narrow_session, while_it_is_slow_nobody_is_told_of_progress) {
   send(progress());
   auto round = take<begin_round>()->round;
   core.on_progress_point(round, 120, {}, out);
-  take<mark_watchers>();
-  core.on_marker({a.watch, a.epoch, round, true}, out);
   event(call_event::what::writable);
   EXPECT_EQ(answer()->events_size(), 1);
   nothing_more();

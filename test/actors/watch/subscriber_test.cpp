@@ -61,7 +61,7 @@ TEST_F(subscriber_test, it_reads_the_past_and_goes_on_with_what_happens) {
   auto actor = subscribe(5);
   auto registration = hub.take<register_watches>();
   ASSERT_TRUE(registration);
-  EXPECT_EQ(registration->watches.at(0).interest.keys.begin, "k");
+  EXPECT_EQ(registration->watches.at(0).interest.first_key(), "k");
   send(registration->reply_to, watches_registered{10, -1, {}});
   run();
   auto read = history.take<read_history>();

@@ -9,6 +9,7 @@
 
 #include <algorithm>
 #include <caf/actor_cast.hpp>
+#include <gmock/gmock.h>
 #include <memory>
 #include <string>
 #include <vector>
@@ -249,6 +250,35 @@ TEST_F(watch_hub_test, progress_is_in_the_mailbox_behind_the_events) {
   EXPECT_EQ(point->published, 3);
   EXPECT_EQ(heard(last_woken).size(), 2u);
   EXPECT_EQ(heard(*watchers.back()), (texts{"a=1", "a=2<1"}));
+}
+
+TEST_F(watch_hub_test, reports_new_revisions_only_to_streams_that_have_just_asked) {
+  using namespace std::chrono_literals;
+  test::recorder<progress_point> asking{system};
+  test::recorder<progress_point> periodic{system};
+  const auto reports_after = [&](std::chrono::milliseconds span) {
+    run();
+    sched.advance_time(span);
+    run();
+    std::vector<std::int64_t> revisions;
+    while (const auto point = asking.take<progress_point>())
+      revisions.push_back(point->published);
+    return revisions;
+  };
+  send(hub, ask_progress{.request = 1, .reply_to = own(asking.actor), .requested = true});
+  send(hub, ask_progress{.request = 1, .reply_to = own(periodic.actor)});
+  EXPECT_THAT(reports_after(100ms), testing::ElementsAre(1));
+  EXPECT_TRUE(sched.clock().schedule().empty()) << "an idle hub has no timer";
+  put("a", "1");
+  EXPECT_THAT(reports_after(0ms), testing::ElementsAre(2));
+  put("a", "2");
+  put("a", "3");
+  EXPECT_THAT(reports_after(0ms), testing::IsEmpty());
+  EXPECT_THAT(reports_after(1ms), testing::ElementsAre(4));
+  EXPECT_THAT(reports_after(149ms), testing::IsEmpty());
+  put("a", "4");
+  EXPECT_THAT(reports_after(1s), testing::IsEmpty());
+  EXPECT_EQ(periodic.all<progress_point>().size(), 1U);
 }
 
 TEST_F(watch_hub_test, a_window_below_the_floor_is_compacted) {

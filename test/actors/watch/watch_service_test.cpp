@@ -5,7 +5,7 @@
 #include "test/support/hand_clock.hpp"
 #include "test/support/recorder.hpp"
 
-#include <gtest/gtest.h>
+#include <gmock/gmock.h>
 #include <string>
 
 namespace troupe::watch {
@@ -42,9 +42,10 @@ protected:
   }
 
   static call_event event(call_event::what kind, std::int32_t stream, std::string body = {},
-                          bool require_leader = false) {
+                          bool require_leader = false, bool moves = false) {
     auto metadata = std::make_shared<call_metadata>();
     metadata->require_leader = require_leader;
+    metadata->moves_watches = moves;
     return {kind, {9, 1, stream}, rpc_method::watch_watch, blob{std::move(body)}, metadata};
   }
 
@@ -56,9 +57,9 @@ protected:
   }
 
   /// Opens a stream with one watch, and answers its registration.
-  watcher_face open(std::int32_t stream, bool require_leader = false) {
-    send(service,
-         call_batch{{event(call_event::what::open, stream, {}, require_leader), create(stream)}});
+  watcher_face open(std::int32_t stream, bool require_leader = false, bool moves = false) {
+    send(service, call_batch{{event(call_event::what::open, stream, {}, require_leader, moves),
+                              create(stream)}});
     run();
     auto registration = hub.take<register_watches>();
     EXPECT_TRUE(registration);
@@ -170,6 +171,7 @@ TEST_F(watch_service_test, a_stream_that_asks_for_a_leader_ends_when_there_is_no
 TEST_F(watch_service_test, ends_all_streams_when_the_member_stops_serving) {
   open(1, true);
   open(2);
+  open(3, true, /*moves=*/true);
   send(service, member_health{.writable = false});
   send(service, member_health{health_cause::lagging, false, false, true});
   run();
@@ -179,6 +181,33 @@ TEST_F(watch_service_test, ends_all_streams_when_the_member_stops_serving) {
   const auto ended = edge.take<rpc_answers>().value().answers;
   EXPECT_EQ(ended.at(0).error, errc::no_leader);
   EXPECT_EQ(ended.at(1).error, errc::not_serving);
+  EXPECT_EQ(ended.at(2).error, errc::not_serving);
+}
+
+TEST_F(watch_service_test, a_cut_off_member_ends_the_streams_that_can_move_at_growing_intervals) {
+  const auto moved_after = [&](std::chrono::nanoseconds span) {
+    time->at += span;
+    send(service, tick{});
+    run();
+    std::vector<std::int32_t> streams;
+    for (const auto& answer : edge.take<rpc_answers>().value_or(rpc_answers{}).answers) {
+      EXPECT_EQ(answer.error, errc::not_serving);
+      streams.push_back(answer.call.stream);
+    }
+    return streams;
+  };
+  open(1, true, /*moves=*/true);
+  open(2, false, /*moves=*/true);
+  open(3);
+  send(service, raft_status{});
+  EXPECT_THAT(moved_after(0s), testing::IsEmpty()) << "an election moves no stream";
+  send(service, raft_status{.is_cut_off = true});
+  EXPECT_THAT(moved_after(0s), testing::ElementsAre(1, 2));
+  for (std::int32_t returned = 4; const auto interval : {9s, 9s, 18s, 36s}) {
+    open(returned, false, /*moves=*/true);
+    EXPECT_THAT(moved_after(interval - 1ns), testing::IsEmpty());
+    EXPECT_THAT(moved_after(1ns), testing::ElementsAre(returned++));
+  }
 }
 
 TEST_F(watch_service_test, a_leader_lost_for_a_moment_ends_nothing) {
@@ -282,7 +311,7 @@ TEST_F(watch_service_test, each_stream_has_its_own_interval_of_progress_notifica
   EXPECT_EQ(hub.all<ask_progress>().size(), 1u);
 }
 
-TEST_F(watch_service_test, progress_passes_through_every_watcher) {
+TEST_F(watch_service_test, progress_follows_the_events_that_watchers_have_delivered) {
   auto watcher = open(1);
   WatchRequest request;
   request.mutable_progress_request();
@@ -291,6 +320,7 @@ TEST_F(watch_service_test, progress_passes_through_every_watcher) {
   auto question = hub.take<ask_progress>();
   ASSERT_TRUE(question);
   send(watcher, one_event(101));
+  run();
   send(question->reply_to, progress_point{question->request, 101, term_t{3}});
   run();
   EXPECT_EQ(answers().at(0).events_size(), 1);

@@ -93,6 +93,7 @@ void watch_storm::run_storm(std::size_t steps) {
   for (std::size_t i = 0; i < steps; ++i) {
     act();
     step_actors(pick(12));
+    sched.advance_time(std::chrono::milliseconds{pick(3)}); // paces the reports to followers
   }
   settle();
 }

@@ -202,6 +202,16 @@ groups:
             more relays.
 
       # The share is rarely full: large reads wait from 75% on, and watch events from 87.5%.
+      - alert: TroupeConnectionsNearLimit
+        expr: max without (edge) (troupe_edge_connections / (troupe_edge_connections_limit > 0)) > 0.8
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: A Troupe member or relay will soon reject new clients.
+          description: "{{ $labels.instance }} has {{ $value | humanizePercentage }} of the connections that it allows."
+          action: Raise its limit of open files or its memory, or add relays.
+
       - alert: TroupeUnsentOutputHigh
         expr: troupe_client_unsent_bytes / troupe_client_unsent_limit_bytes > 0.7
         for: 5m

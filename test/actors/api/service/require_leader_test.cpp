@@ -18,9 +18,9 @@ struct require_leader_test : testing::Test {
                       bool require_leader = true) {
     call_event event{
       .kind = kind, .call = {.stream = stream}, .method = method, .body = blob{std::move(body)}};
+    client.require_leader = require_leader;
     if (kind == what::request || kind == what::open)
-      event.metadata =
-        std::make_shared<call_metadata>(call_metadata{.require_leader = require_leader});
+      event.metadata = std::make_shared<call_metadata>(client);
     service_output out;
     core.on(call_batch{{event}}, now, out);
     return out;
@@ -68,6 +68,7 @@ struct require_leader_test : testing::Test {
   static constexpr entry_id last{{2}, {5}};
   service_core core{{.leader_wait = 1s, .max_waiting_reads = 5, .max_waiting_bytes = 100},
                     {last, last}};
+  call_metadata client;
   time_point now{1h};
   std::uint64_t term = 2;
 };
@@ -144,6 +145,21 @@ TEST_F(require_leader_test, a_cut_off_member_sends_a_streamed_list_elsewhere_but
   EXPECT_EQ(send(what::request, 1, rpc_method::kv_range_stream).answers.at(0).error,
             errc::not_serving);
   EXPECT_EQ(refused(send(what::open, 2, rpc_method::watch_watch)), stream_list{2});
+}
+
+TEST_F(require_leader_test, a_watch_gets_no_leader_only_after_it_has_tried_other_endpoints) {
+  set_leader(1);
+  service_output out;
+  core.on(raft_status{.term = {term}, .is_cut_off = true}, now, out);
+  client.resends_refused_calls = true;
+  for (const bool require_leader : {true, false})
+    EXPECT_EQ(send(what::open, 1, rpc_method::watch_watch, {}, require_leader).answers.at(0).error,
+              errc::not_serving);
+  client.has_returned = true;
+  EXPECT_EQ(send(what::open, 2, rpc_method::watch_watch, {}, false).watches.size(), 1U);
+  EXPECT_EQ(effects(send(what::open, 3, rpc_method::watch_watch)), 0U);
+  EXPECT_EQ(effects(advance(2999ms)), 0U);
+  EXPECT_EQ(refused(advance(1ms)), stream_list{3});
 }
 
 TEST_F(require_leader_test, keeps_the_order_of_stream_events) {
