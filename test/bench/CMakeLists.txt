@@ -50,6 +50,7 @@ set_tests_properties(mesh_bench_short PROPERTIES ${properties})
 
 troupe_python_test(relays_short SCRIPT relays
   ARGUMENTS fanout million ${programs} ${on_disk} --scale 0.01 --rounds 1 --rate 500 --seconds 1 LABELS long)
+troupe_python_test(subscribers_short SCRIPT subscribers ARGUMENTS watchers connections ${programs} --scale 0.002 LABELS long)
 troupe_python_test(fleet_short SCRIPT fleet
   ARGUMENTS member-tls follower-plain restart-plain relay-plain cluster-password quiet-100mb ${programs} ${on_disk}
     --clients 9 --history 1 --ttl 600 --timeout 60 --check

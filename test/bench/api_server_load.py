@@ -53,10 +53,20 @@ def update_and_get(connection: http.client.HTTPConnection, config_map: Object) -
     return updated
 
 
-def run(members: Cluster, ca: Authority, rate: int, seconds: float, at_boundary: Callable[[], None]) -> list[float]:
+def list_quiet_resource(connection: http.client.HTTPConnection, after: Object) -> None:
+    """kube-apiserver serves it from its watch cache, once that has reached the store's revision."""
+    listed = request(connection, "GET", f"{NAMESPACE}/secrets")
+    if int(listed["metadata"]["resourceVersion"]) < int(after["metadata"]["resourceVersion"]):
+        raise measure.LoadFailed("a consistent list is older than the last update")
+
+
+def run(
+    members: Cluster, ca: Authority, rate: int, seconds: float, lists: bool, at_boundary: Callable[[], None]
+) -> list[float]:
     """Updates and gets `rate` objects per second, between two calls of `at_boundary`.
 
-    Returns the latency of each pair in microseconds, from the time it was due.
+    Returns the latency of each pair in microseconds, from the time it was due. With `lists`, each pair is followed
+    by a consistent list, and the latencies are those of the lists.
     """
     assert PROGRAM
     with contextlib.ExitStack() as stack:
@@ -77,6 +87,9 @@ def run(members: Cluster, ca: Authority, rate: int, seconds: float, at_boundary:
             due = begin + number / rate
             time.sleep(max(0, due - time.monotonic()))
             objects[number % OBJECTS] = update_and_get(connection, objects[number % OBJECTS])
+            if lists:
+                due = time.monotonic()
+                list_quiet_resource(connection, objects[number % OBJECTS])
             latencies.append((time.monotonic() - due) * 1e6)
         time.sleep(max(0, begin + seconds - time.monotonic()))
         at_boundary()

@@ -6,6 +6,7 @@ from collections.abc import Callable
 from typing import Any, NamedTuple
 
 from store_steps import Step, compact, delete, expect_keys
+from watch_loads import Load, cold_watch, progress_requests
 
 Report = dict[str, dict[str, Any]]  # troupe-bench's JSON output
 
@@ -26,13 +27,14 @@ class Calls:
 class ApiServerLoad(NamedTuple):
     rate: int  # pairs of an update and a get per second
     seconds: float
+    lists: bool = False  # each update is followed by a consistent list of another resource; a call is one list
 
 
 @dataclasses.dataclass(frozen=True)
 class Row:
     name: str
     title: str
-    command: str | None  # None: the members idle or serve `api_server`, and a call is one second
+    command: str | None  # None: `load` runs; or the members idle or serve `api_server`, and a call is one second
     read: Callable[[Report], Calls] | None = None
     prepare: tuple[Step, ...] = (WARM_UP,)
     check: tuple[Step, ...] = ()
@@ -42,6 +44,7 @@ class Row:
     aged: bool = False  # the load starts once the compactions that `prepare` caused have ended
     long: bool = False  # the same, and the costs include the compactions that the load leaves behind
     api_server: ApiServerLoad | None = None
+    load: Load | None = None
     floor: bool = False  # put_floor runs too, with as many members
 
 
@@ -175,6 +178,9 @@ def rows(seconds: float, scale: float) -> list[Row]:
             delivered,
         ),
         Row("watch-create", "create 100,000 watchers", f"watch-create --watchers {scaled(100_000)}", created_watchers),
+        Row("watch-progress", "progress request, 30,000 watches", None, load=progress_requests(scaled(30_000), 200)),
+        Row("watch-cold", "watch from 100,000 events back, restarted", None, prepare=(), aged=True,
+            load=cold_watch(scaled(1000))),
         Row("lease-grant", "lease grant, 1,000 streams", f"lease-grant {clients(20, 1000)}", section("lease_grant")),
         renew("lease-renew", "lease renewal, 1,000 streams"),
         Row(
@@ -193,5 +199,7 @@ def rows(seconds: float, scale: float) -> list[Row]:
         *itertools.starmap(distant, itertools.product((2, 80), ("put", "get"), (False, True))),
         api_server("apiserver-busy", "3 members: kube-apiserver, per second", 50),
         api_server("apiserver-idle", "the same without requests, per second", 0),
+        Row("apiserver-list", "kube-apiserver: consistent list after a write", None, prepare=(), members=3,
+            api_server=ApiServerLoad(50, 2 * seconds, lists=True)),
         Row("nodes-5000", "model of 5,000 nodes, per second", model, model_seconds, long=True),
     ]

@@ -44,7 +44,7 @@ def cluster(
 
 
 def bench(
-    program: str, command: str, target: Server, at_boundary: Callable[[], None] | None = None, may_fail: bool = False
+    program: str, command: str, target: Server, at_boundary: Callable[[], object] | None = None, may_fail: bool = False
 ) -> Report:
     """Runs troupe-bench. If `at_boundary` is given, it is called before and after the measured phase.
 
@@ -125,7 +125,8 @@ def run_row(
         flags: tuple[str, ...] = ()
         ca = None
         if row.api_server:
-            flags, ca = kubeadm_flags(server), Authority(stack.enter_context(measure.work_directory(directory)) / "pki")
+            flags = () if row.api_server.lists else kubeadm_flags(server)
+            ca = Authority(stack.enter_context(measure.work_directory(directory)) / "pki")
         members = stack.enter_context(cluster(server, row.members, directory, flags, ca, row.round_trip_ms))
         leader = members.leaders()
         target = next(member for member in members if (member in leader) != row.at_follower)
@@ -143,10 +144,13 @@ def run_row(
         if row.command:
             assert row.read
             calls = row.read(bench(load, row.command, target, snapshot))
+        elif row.load:
+            latencies = row.load(target, snapshot)
+            calls = Calls(len(latencies), None, *percentiles(latencies))
         elif row.api_server:
             assert ca
             latencies = api_server_load.run(members, ca, *row.api_server, snapshot)
-            calls = Calls(row.api_server.seconds, None, *percentiles(latencies))
+            calls = Calls(len(latencies) if row.api_server.lists else row.api_server.seconds, None, *percentiles(latencies))
         else:
             time.sleep(seconds / 2)  # lets the work that follows the start and the warm-up finish
             snapshot()
