@@ -92,6 +92,8 @@ std::optional<lag_report_v1> health_monitor::on(const lag_report_v1& report) {
                                    && lag_ratio * log_lag > log_.stalled_for()
                                    && now_ - peer.lagged_at < unwritable_after * unit_);
   peer.degraded_until = until(!report.healthy);
+  peer.store_stalled_until =
+    until(4 * reported_duration(report.apply_lag_ms) >= 3 * std::max(apply_.stalled_for(), unit_));
   if (report.window_ms != 0)
     return report_over(reported_duration(report.window_ms));
   if (now_ - std::exchange(peer.responded_at, now_) >= election_timeout_)
@@ -197,6 +199,13 @@ bool health_monitor::has_faster_quorum() const {
   });
 }
 
+bool health_monitor::is_quorum_stalled() const {
+  return is_quorum(sample_.voters, [&](member_id id) {
+    const auto found = peers_.find(id);
+    return id == self_ || (found != peers_.end() && now_ < found->second.store_stalled_until);
+  });
+}
+
 member_health health_monitor::judge() const {
   using enum health_cause;
   const auto behind = behind_.lag();
@@ -205,10 +214,12 @@ member_health health_monitor::judge() const {
   if (log_hangs && has_faster_quorum())
     return {.cause = log_stalled, .serving = false, .writable = false};
   // A large request stalls every store, so the quorum must have passed it much sooner. A member
-  // that was behind already cannot tell how long the quorum took, and waits longer.
+  // that was behind already cannot tell how long the quorum took, and waits longer. Stores that
+  // all stall at once may stop at different entries.
   if (const auto stall = apply_.stalled_for();
       stall >= (behind > stall + unit_ ? unwritable_after : stalled_after) * unit_
-      && behind >= unit_ && lag_ratio * (std::min(stall, now_ - contact_at_) - behind) <= stall)
+      && behind >= unit_ && lag_ratio * (std::min(stall, now_ - contact_at_) - behind) <= stall
+      && !is_quorum_stalled())
     return {.cause = apply_stalled, .serving = false, .writable = false};
   if (sample_.locked_out || last_append_ - replicated_at_ >= replication_stalled_after * unit_)
     return {.cause = replication_stalled, .serving = false, .writable = false};

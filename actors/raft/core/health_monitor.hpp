@@ -119,6 +119,8 @@ private:
     duration waits_for_log_until{0};
     duration degraded_until{0};
     duration responded_at{0};
+    /// Until when its last report shows a store that waits about as long as this member's.
+    duration store_stalled_until{0};
     log_index applied;
   };
 
@@ -127,6 +129,8 @@ private:
   lag_report_v1 report_over(duration window) const;
   /// Whether the voters with faster logs can commit without this member's.
   bool has_faster_quorum() const;
+  /// Whether this member and enough others for a quorum wait equally long for their stores.
+  bool is_quorum_stalled() const;
   /// The last index that the leader and enough other peers for a quorum have applied.
   log_index applied_by_peers() const;
   member_health judge() const;

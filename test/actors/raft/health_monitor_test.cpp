@@ -122,6 +122,16 @@ TEST_F(health_monitors, a_leader_with_a_hung_store_hands_over_and_recovers) {
   EXPECT_FALSE(leader.monitor.defers_campaign());
 }
 
+TEST_F(health_monitors, stores_that_all_stall_one_entry_apart_keep_serving) {
+  run_for(1s);
+  leader.apply.takes = hung;
+  run_for(tick_length);
+  second.apply.takes = third.apply.takes = hung;
+  run_for(2500ms);
+  EXPECT_TRUE(leader.monitor.verdict().serving);
+  EXPECT_EQ(handovers, 0U);
+}
+
 TEST_F(health_monitors, a_slow_log_keeps_serving_and_its_handovers_are_rate_limited) {
   leader.log.takes = 200ms;
   run_for(30s);
