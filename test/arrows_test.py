@@ -49,7 +49,7 @@ USES_CAF_INTERNALS = {
     "actors/lab/core/simulation", "actors/lab/exhaustive/stepped_node",
     "actors/lab/network/node_scheduler", "actors/node/wiring/core_actors",
     "actors/peer/peer_link", "actors/peer/peer_network", "actors/peer/peer_scribe", "actors/peer/peer_system",
-    "actors/sim/cluster/cluster_checks", "actors/sim/core/stage", "actors/watch/session/watch_service",
+    "actors/sim/cluster/cluster_checks", "actors/sim/core/stage",
     "actors/watch/watcher/job_train", "actors/include/troupe/mesh/interface", "actors/mesh/codec",
     "actors/include/troupe/mesh/layout", "actors/mesh/delivery", "actors/watch/remote/remote_port",
     "actors/node/wiring/embedded_edge", "actors/peer/peer_manager", "actors/peer/raft_codec", "actors/raft/forward",

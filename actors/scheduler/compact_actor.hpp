@@ -161,7 +161,7 @@ protected:
 private:
   /// Lives until `destroy_state`, which `on_destroy` calls at the latest.
   union {
-    State state_;
+    State state_; // NOLINT(readability-identifier-naming): it is private
   };
 };
 

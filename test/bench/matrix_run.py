@@ -150,7 +150,8 @@ def run_row(
         elif row.api_server:
             assert ca
             latencies = api_server_load.run(members, ca, *row.api_server, snapshot)
-            calls = Calls(len(latencies) if row.api_server.lists else row.api_server.seconds, None, *percentiles(latencies))
+            count = len(latencies) if row.api_server.lists else row.api_server.seconds
+            calls = Calls(count, None, *percentiles(latencies))
         else:
             time.sleep(seconds / 2)  # lets the work that follows the start and the warm-up finish
             snapshot()

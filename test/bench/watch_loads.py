@@ -12,7 +12,8 @@ from auth_client import API, Caller
 from etcd_api import Client
 from server_process import Server
 
-Load = Callable[[Server, Callable[[], None]], list[float]]  # calls its second argument before and after the measured phase
+# Calls its second argument before and after the measured phase.
+Load = Callable[[Server, Callable[[], None]], list[float]]
 
 
 @contextlib.contextmanager

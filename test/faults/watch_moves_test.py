@@ -55,7 +55,8 @@ class WatchMoves(unittest.TestCase):
         self.assertEqual(len(shown), self.api.RangeResponse.FromString(stored.payload).kvs[0].version)
 
     def watched_member(self):
-        return next(name for name in self.cluster.names if self.cluster[name].metric("etcd_debugging_mvcc_watcher_total"))
+        members = self.cluster.members.items()
+        return next(name for name, member in members if member.metric("etcd_debugging_mvcc_watcher_total"))
 
     def test_resumes_at_another_member_and_ends_when_all_are_cut_off(self):
         watcher = self.watch(self.cluster.names)

@@ -241,10 +241,11 @@ troupepb::ClusterStatus fetch_cluster_status(context& it) {
               "Clients see different keys at each. Check --endpoints. If they should be one "
               "cluster, keep one side, and add the other members with empty directories.");
   else if (!unchecked.empty() && !cluster.degraded())
-    add_first(cluster, "endpoint_unchecked", troupepb::Finding::WARNING,
-              fmt::format("No status from {}", fmt::join(unchecked, ", ")),
-              "It may be at its limit of connections, or not belong to this cluster. Check its log, "
-              "--endpoints and the credentials.");
+    add_first(
+      cluster, "endpoint_unchecked", troupepb::Finding::WARNING,
+      fmt::format("No status from {}", fmt::join(unchecked, ", ")),
+      "It may be at its limit of connections, or not belong to this cluster. Check its log, "
+      "--endpoints and the credentials.");
   return cluster;
 }
 

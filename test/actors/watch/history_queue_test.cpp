@@ -107,7 +107,7 @@ TEST_F(resumed_watches, values_that_are_read_ahead_are_those_of_their_revisions)
   for (int round = 0; round < 5; ++round) {
     const auto txn = store.begin();
     for (int i = round; i < 600; i += round + 1)
-      txn->put("key/" + std::to_string(i * 7 % 600), std::string(1 + (i * 3), 'a' + round), {},
+      txn->put("key/" + std::to_string(i * 7 % 600), std::string(1 + (i * 3), "abcde"[round]), {},
                false);
     txn->delete_range(mvcc::key_range::with_prefix("key/1" + std::to_string(round)));
   }
