@@ -253,12 +253,14 @@ void history_core::prefetch(cached_block& block, const history_query& query,
     const auto at = events.revision_of(*next);
     if (kv.mod_revision != at.main)
       return false;
+    // Counted at once, because the next read may throw.
+    bytes_ -= events.bytes();
     events.store_encoding(*next++, encode_event({mvcc::event::type::put, at, std::move(kv)}));
+    bytes_ += events.bytes();
     ++events_read_;
     work_ += version_work;
     return events.bytes() < bytes_before + room;
   });
-  bytes_ += events.bytes() - bytes_before;
   work_ += (events.bytes() - bytes_before) / bytes_per_work;
 }
 
