@@ -39,8 +39,11 @@ rocksdb::Status rocksdb_value_reader::read(std::string_view key, const value_ref
 bool rocksdb_value_reader::step_to(const rocksdb::Slice& wanted) {
   // A few blocks of old versions and deleted keys.
   constexpr int max_steps = 32;
-  if (!entry_ && db_.open_families == all_family_count)
-    entry_.reset(db_.db->NewIterator({}, db_.handles[index(value_place::block)]));
+  if (!entry_ && db_.open_families == all_family_count) {
+    rocksdb::ReadOptions options;
+    options.fill_cache = fill_cache_;
+    entry_.reset(db_.db->NewIterator(options, db_.handles[index(value_place::block)]));
+  }
   if (!entry_)
     return false;
   if (!is_positioned_)

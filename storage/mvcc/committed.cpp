@@ -19,13 +19,6 @@ std::optional<std::string_view> end_of(const key_range& range) {
   return range.end ? std::optional<std::string_view>{*range.end} : std::nullopt;
 }
 
-key_value to_key_value(std::string_view key, std::string record) {
-  key_head head;
-  record.erase(0, decode_head(record, head));
-  return {std::string{key},  std::move(record), head.create_revision,
-          head.mod_revision, head.version,      head.lease};
-}
-
 } // namespace
 
 errc committed::get(std::string_view key, std::int64_t at, std::optional<key_value>& found) const {

@@ -111,6 +111,13 @@ std::size_t decode_head(std::string_view record, key_head& head) {
   return size - record.size() + static_cast<std::size_t>(from.CurrentPosition());
 }
 
+key_value to_key_value(std::string_view key, std::string record) {
+  key_head head;
+  record.erase(0, decode_head(record, head));
+  return {std::string{key},  std::move(record), head.create_revision,
+          head.mod_revision, head.version,      head.lease};
+}
+
 key_value_view decode_version(std::string_view key, std::string_view record) {
   key_head head;
   const auto value = record.substr(decode_head(record, head));

@@ -33,6 +33,8 @@ std::size_t decode_head(std::string_view record, key_head& head);
 
 /// Decodes a record of `data`. The value is omitted if the record is a reference to it.
 key_value_view decode_version(std::string_view key, std::string_view record);
+/// The same for a record with its value, whose memory it takes over.
+key_value to_key_value(std::string_view key, std::string record);
 
 /// The key of `events`: orders like the revision.
 class event_key {

@@ -48,7 +48,7 @@ public:
   /// Shows the versions of `keys`, which ascend, as of `at`, until `show` returns false. Stops
   /// silently at a key that is missing or compacted.
   virtual void visit_known(std::span<const std::string_view> keys, std::int64_t at,
-                           const std::function<bool(key_value&&)>& show) const = 0;
+                           const key_visitor& show) const = 0;
 
   /// Finds the revisions from `first` on that may have events of `keys`, without reading the
   /// history. The result holds from `events_floor()` on, as of the end of the call.

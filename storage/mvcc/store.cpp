@@ -342,9 +342,9 @@ public:
   }
 
   void visit_known(std::span<const std::string_view> keys, std::int64_t at,
-                   const std::function<bool(key_value&&)>& show) const override {
+                   const key_visitor& show) const override {
     of_.engine.latest().visit_known(
-      keys, at, true, [&](auto key, auto version) { return show(decode_version(key, version)); });
+      keys, at, false, [&](auto key, auto version) { return show(decode_version(key, version)); });
   }
 
   range_changes changes_of(const key_range& keys, std::int64_t first,
@@ -366,7 +366,7 @@ public:
       return errc::none;
     }
     if (!record.replaced.empty()) {
-      e.kv = decode_version(record.key, record.replaced);
+      e.kv = to_key_value(record.key, std::string{record.replaced});
       return errc::none;
     }
     std::optional<key_value> found;
@@ -380,14 +380,6 @@ public:
   }
 
 private:
-  static key_value decode_version(std::string_view key, std::string_view version) {
-    key_head head;
-    const auto skip = decode_head(version, head);
-    return {std::string{key},     std::string{version.substr(skip)},
-            head.create_revision, head.mod_revision,
-            head.version,         head.lease};
-  }
-
   const state& of_;
   committed below_;
   // In this order: the floor is read before the revision.

@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <google/protobuf/io/coded_stream.h>
 #include <google/protobuf/wire_format_lite.h>
-#include <string>
+#include <memory>
 #include <string_view>
 
 namespace troupe::watch {
@@ -72,27 +72,35 @@ std::uint8_t* write(const mvcc::key_value_view& kv, std::uint8_t* to) {
   return write_number(kv_lease, kv.lease.value, to);
 }
 
-} // namespace
-
-blob encode_event(const mvcc::event& change, const mvcc::key_value* previous) {
-  const auto deleted = change.kind == mvcc::event::type::deletion;
-  const auto kv =
-    deleted ? mvcc::key_value_view{.key = change.kv.key, .mod_revision = change.kv.mod_revision}
-            : change.kv.view();
-  const auto type = static_cast<std::int64_t>(change.kind);
+blob encode(mvcc::event::type kind, const mvcc::key_value_view& kv,
+            const mvcc::key_value* previous) {
+  const auto type = static_cast<std::int64_t>(kind);
   const auto kv_length = size_of(kv);
   const auto previous_length = previous ? size_of(previous->view()) : 0;
   const auto length =
     number_size(type) + field_size(kv_length) + (previous ? field_size(previous_length) : 0);
 
-  std::string bytes(field_size(length), '\0');
-  auto* to = reinterpret_cast<std::uint8_t*>(bytes.data());
+  auto bytes = std::make_shared_for_overwrite<char[]>(field_size(length));
+  const std::string_view view{bytes.get(), field_size(length)};
+  auto* to = reinterpret_cast<std::uint8_t*>(bytes.get());
   to = write_head(response_events, length, to);
   to = write_number(event_type, type, to);
   to = write(kv, write_head(event_kv, kv_length, to));
   if (previous)
     write(previous->view(), write_head(event_previous, previous_length, to));
-  return blob{std::move(bytes)};
+  return blob::adopt(std::move(bytes), view);
+}
+
+} // namespace
+
+blob encode_event(const mvcc::event& change, const mvcc::key_value* previous) {
+  const mvcc::key_value_view deleted{.key = change.kv.key, .mod_revision = change.kv.mod_revision};
+  return encode(change.kind, change.kind == mvcc::event::type::put ? change.kv.view() : deleted,
+                previous);
+}
+
+blob encode_put(const mvcc::key_value_view& kv) {
+  return encode(mvcc::event::type::put, kv, nullptr);
 }
 
 } // namespace troupe::watch

@@ -11,6 +11,9 @@ namespace troupe::watch {
 /// @param previous becomes `prev_kv` if not null.
 blob encode_event(const mvcc::event& change, const mvcc::key_value* previous = nullptr);
 
+/// The same for a put without `prev_kv`.
+blob encode_put(const mvcc::key_value_view& kv);
+
 /// Whether there can be something before the change: not if it created the key.
 inline bool has_previous(const mvcc::event& change) {
   return change.kind == mvcc::event::type::deletion

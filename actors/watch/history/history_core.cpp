@@ -249,13 +249,12 @@ void history_core::prefetch(cached_block& block, const history_query& query,
   const auto room = std::min(limits_.cache_bytes / 8, 4 * query.window.max_bytes);
   auto next = puts.begin();
   // What is missing or compacted is left to `event_at`, which reports it.
-  snapshot.visit_known(keys, block.last, [&](mvcc::key_value&& kv) {
-    const auto at = events.revision_of(*next);
-    if (kv.mod_revision != at.main)
+  snapshot.visit_known(keys, block.last, [&](const mvcc::key_value_view& kv) {
+    if (kv.mod_revision != events.revision_of(*next).main)
       return false;
     // Counted at once, because the next read may throw.
     bytes_ -= events.bytes();
-    events.store_encoding(*next++, encode_event({mvcc::event::type::put, at, std::move(kv)}));
+    events.store_encoding(*next++, encode_put(kv));
     bytes_ += events.bytes();
     ++events_read_;
     work_ += version_work;
