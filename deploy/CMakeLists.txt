@@ -15,7 +15,7 @@ include(cmake/Package.cmake)
 
 # Builds what `cmake --install` needs, without the tests.
 add_custom_target(troupe_installed)
-add_dependencies(troupe_installed ${libraries})
+add_dependencies(troupe_installed ${libraries} troupe_client_shared)
 if(TROUPE_PROGRAMS)
   add_dependencies(troupe_installed troupe troupectl troupe-bench troupe-lab)
 endif()

@@ -74,7 +74,7 @@ struct relay::parts {
   const std::shared_ptr<lifecycle_callbacks> lifecycle;
   const std::shared_ptr<watch::subscriber_set> subscribers =
     std::make_shared<watch::subscriber_set>();
-  const std::shared_ptr<clients::event_loop> loop = clients::make_thread_loop();
+  const std::shared_ptr<clients::io_loop> loop = clients::make_thread_loop();
   /// With the chosen ports. Constant after the launch.
   relay_config config;
   /// Guards `stopped` and `running`.

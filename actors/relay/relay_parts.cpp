@@ -62,7 +62,7 @@ caf::strong_actor_ptr pointer_to(const Handle& handle) {
 
 } // namespace
 
-relay_parts::relay_parts(relay_config config, std::shared_ptr<clients::event_loop> loop,
+relay_parts::relay_parts(relay_config config, std::shared_ptr<clients::io_loop> loop,
                          std::shared_ptr<watch::subscriber_set> subscribers)
     : config_(std::move(config)), loop_(std::move(loop)), id_(make_relay_id(draw_seed())),
       port_config_(port_config_of(config_)), time_(std::make_shared<monotonic_clock>()),

@@ -29,7 +29,7 @@ namespace troupe::relays {
 class relay_parts {
 public:
   /// `config` has passed `check_config`.
-  relay_parts(relay_config config, std::shared_ptr<clients::event_loop> loop,
+  relay_parts(relay_config config, std::shared_ptr<clients::io_loop> loop,
               std::shared_ptr<watch::subscriber_set> subscribers);
 
   /// Stops whatever `start` has started.
@@ -63,7 +63,7 @@ private:
   void open_subscription_port(const feed_actors& source);
 
   relay_config config_;
-  std::shared_ptr<clients::event_loop> loop_;
+  std::shared_ptr<clients::io_loop> loop_;
   std::string id_;
   node_config port_config_;
   std::shared_ptr<const clock> time_;

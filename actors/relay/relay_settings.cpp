@@ -105,7 +105,7 @@ std::size_t max_message_bytes_of(const relay_config& config) {
 }
 
 std::vector<upstream_endpoint> endpoints_of(const relay_config& config,
-                                            const std::shared_ptr<clients::event_loop>& loop) try {
+                                            const std::shared_ptr<clients::io_loop>& loop) try {
   const auto addresses = addresses_of(config);
   clients::grpc_options options{.keepalive_time = std::max(config.upstream_keepalive_time,
                                                            clients::grpc_options{}.keepalive_time),

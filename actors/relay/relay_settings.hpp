@@ -31,6 +31,6 @@ std::size_t max_message_bytes_of(const relay_config& config);
 
 /// Returns the endpoints with their gRPC channels. @throws launch_error if a TLS file is unusable.
 std::vector<upstream_endpoint> endpoints_of(const relay_config& config,
-                                            const std::shared_ptr<clients::event_loop>& loop);
+                                            const std::shared_ptr<clients::io_loop>& loop);
 
 } // namespace troupe::relays

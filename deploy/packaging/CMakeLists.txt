@@ -101,13 +101,31 @@ debian_package(troupe-tools PROGRAMS troupe-bench troupe-lab
   SUMMARY "distributed key-value store compatible with etcd - tools"
   DESCRIPTION "This package has the load generator, the simulator and a test cluster with faults.")
 
+debian_package(libtroupe-client
+  SECTION libs
+  SUMMARY "distributed key-value store compatible with etcd - client library"
+  DESCRIPTION "This package has the shared client library, which also works with etcd.\nIt needs the libstdc++ of GCC 16.")
+install(DIRECTORY ${STAGE}/client/usr/ DESTINATION usr COMPONENT libtroupe-client)
+
+debian_package(libtroupe-client-dev
+  SECTION libdevel
+  DEPENDS "libtroupe-client ${this_version}"
+  CONFLICTS "libtroupe-dev (<< ${VERSION}-${REVISION})"
+  REPLACES "libtroupe-dev (<< ${VERSION}-${REVISION})"
+  SUMMARY "distributed key-value store compatible with etcd - C++ client"
+  DESCRIPTION "This package has the headers, CMake package and pkg-config file of the shared\nclient library. They need GCC 16.")
+install(DIRECTORY ${STAGE}/client_development/usr/ DESTINATION usr COMPONENT libtroupe-client-dev)
+file(GLOB_RECURSE client_headers RELATIVE ${STAGE}/client_development ${STAGE}/client_development/*.hpp)
+list(TRANSFORM client_headers PREPEND ${STAGE}/development/)
+file(REMOVE ${client_headers})
+
 # The libraries need the same development packages as the build, except those that only the programs use.
 file(STRINGS ../packages.txt libraries REGEX "-dev$")
 list(REMOVE_ITEM libraries libcurl4-openssl-dev libyaml-dev libzstd-dev)
 list(JOIN libraries ", " libraries)
 debian_package(libtroupe-dev
   SECTION libdevel
-  DEPENDS "${libraries}, pkg-config"
+  DEPENDS "${libraries}, libtroupe-client-dev ${this_version}, pkg-config"
   SUMMARY "distributed key-value store compatible with etcd - C++ library"
   DESCRIPTION "This package has the headers, static libraries and CMake package for\nembedded nodes and clients. They need GCC 16 and CMake 4.4.")
 install(DIRECTORY ${STAGE}/development/usr/ DESTINATION usr COMPONENT libtroupe-dev)

@@ -1,6 +1,8 @@
 # Calls through proxies, the move of a singleton, and the memory of entities.
 troupe_test_program(mesh_bench OPTIMIZED LONG SOURCES mesh_bench.cpp LINKS troupe_node troupe_node_allocator)
 
+troupe_test_program(client_bench OPTIMIZED LONG SOURCES client_bench.cpp LINKS troupe::client_shared)
+
 # The least that a durable put costs, for compare_etcd.
 troupe_test_program(put_floor OPTIMIZED LONG SOURCES put_floor.cpp)
 

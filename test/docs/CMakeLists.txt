@@ -19,13 +19,19 @@ function(add_page_programs page)
 endfunction()
 
 set(page ${PROJECT_SOURCE_DIR}/docs/develop/library.md)
-add_page_programs(${page} watch_prefix hello tour actor_tour)
-target_link_libraries(watch_prefix PRIVATE troupe::client)
-foreach(example hello tour actor_tour)
+add_page_programs(${page} hello actor_tour)
+foreach(example hello actor_tour)
   target_link_libraries(${example} PRIVATE troupe::node)
 endforeach()
 troupe_python_test(docs_library SCRIPT library_test.py WAITS
-  ARGUMENTS ${page} $<TARGET_FILE:hello> $<TARGET_FILE:tour> $<TARGET_FILE:actor_tour>)
+  ARGUMENTS ${page} $<TARGET_FILE:hello> $<TARGET_FILE:actor_tour>)
+
+set(page ${PROJECT_SOURCE_DIR}/docs/develop/cpp-client.md)
+add_page_programs(${page} first async_tour)
+target_link_libraries(first PRIVATE troupe::client_shared)
+target_link_libraries(async_tour PRIVATE troupe::client_shared)
+troupe_python_test(docs_cpp_client SCRIPT cpp_client_test.py WAITS
+  ARGUMENTS ${page} ${ETCD_PROGRAM} $<TARGET_FILE:first> $<TARGET_FILE:async_tour>)
 
 set(page ${PROJECT_SOURCE_DIR}/docs/develop/mesh.md)
 add_page_programs(${page} counters)

@@ -44,11 +44,16 @@ foreach(example leader_change paxos witness)
     LABELS long TIMEOUT 1800)
 endforeach()
 
+# For the linter. package_test.py builds it with its own stubs.
+add_library(beside_grpc OBJECT EXCLUDE_FROM_ALL beside_grpc.cpp)
+target_link_libraries(beside_grpc PRIVATE troupe::client_shared messages_grpc)
+
 if(TROUPE_SANITIZE OR NOT TROUPE_INSTALL)
   return()
 endif()
 set(arguments ${PROJECT_SOURCE_DIR} ${PROJECT_BINARY_DIR} ${CMAKE_COMMAND} ${CMAKE_CXX_COMPILER})
 troupe_python_test(package_installed SCRIPT package_test.py ARGUMENTS ${arguments} Installed TIMEOUT 900 COST 60)
+troupe_python_test(package_shared_client SCRIPT package_test.py ARGUMENTS ${arguments} SharedClient COST 60)
 troupe_python_test(package_headers_and_examples SCRIPT package_test.py ARGUMENTS ${arguments} InstalledSources
   LABELS long TIMEOUT 900)
 troupe_python_test(package_subdirectory SCRIPT package_test.py ARGUMENTS ${arguments} Subdirectory)

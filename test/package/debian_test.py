@@ -149,13 +149,17 @@ class Development(InChroot):
     def test_project_builds_with_only_the_dependencies_and_a_toolchain(self):
         if not shutil.which("micromamba"):
             self.skipTest("needs micromamba, to install the toolchain")
-        self.install("libtroupe-dev")
+        self.install("libtroupe-client", "libtroupe-client-dev", "libtroupe-dev")
         self.system.install("make")
         self.system.install_toolchain()
         shutil.copytree(ROOT / "apps/examples", self.system.path("/tmp/examples"))
         self.client("cmake", "-S", "/tmp/examples", "-B", "/tmp/build")
         self.client("cmake", "--build", "/tmp/build", "--target", "three_node_cluster")
         self.assertIn("the restarted member reads: hello again", self.client("/tmp/build/three_node_cluster"))
+        shutil.copy(ROOT / "test/package/client/client_only.cpp", self.system.path("/tmp"))
+        self.client("sh", "-c",
+                    "c++ -std=c++23 /tmp/client_only.cpp $(pkg-config --cflags --libs troupe-client) -o /tmp/a")
+        self.assertIn("libtroupe-client.so", self.client("ldd", "/tmp/a"))
 
 
 if __name__ == "__main__":

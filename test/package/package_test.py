@@ -6,6 +6,7 @@ Usage: package_test.py ROOT BUILD_DIRECTORY CMAKE COMPILER [TEST...]
 import os
 import pathlib
 import re
+import shlex
 import shutil
 import subprocess
 import sys
@@ -84,11 +85,14 @@ class Project(unittest.TestCase):
 class Installation(Project):
     """Installs the library into a directory, and then moves that."""
 
+    components = ("development",)
+
     @classmethod
     def setUpClass(cls):
         directory = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
-        run(CMAKE, "--install", BUILD, "--prefix", "/unused", "--component", "development",
-            env={**os.environ, "DESTDIR": str(directory)})
+        for component in cls.components:
+            run(CMAKE, "--install", BUILD, "--prefix", "/unused", "--component", component,
+                env={**os.environ, "DESTDIR": str(directory)})
         cls.prefix = (directory / "unused").rename(directory / "moved prefix")
         cls.find_it = f"-DCMAKE_PREFIX_PATH={cls.prefix}"
 
@@ -153,6 +157,49 @@ class Installed(Installation):
     def test_component_lab_needs_program_options(self):
         with self.assertRaisesRegex(AssertionError, "component lab needs Boost.Program_options"):
             self.configure(HERE / "clashing", self.find_it, NO_PROGRAM_OPTIONS)
+
+
+class SharedClient(Installation):
+    """GRPC_PREFIX is an installation of a current gRPC and protobuf, to use in place of Debian's."""
+
+    components = ("client", "client_development")
+
+    def setUp(self):
+        super().setUp()
+        (self.library,) = self.prefix.rglob("libtroupe-client.so")
+        self.server = self.enterContext(Server(str(BUILD / "bin/troupe"), self.directory / "store"))
+
+    def test_exports_only_its_own_names_and_loads_no_library_of_the_server(self):
+        names = run("nm", "--dynamic", "--defined-only", "--format=just-symbols", self.library).split()
+        self.assertEqual([name for name in names if not re.match(r"_Z(NK?|T[ISV]N)6troupe", name)], [])
+        self.assertNotRegex(run("ldd", self.library), "protobuf|grpc|caf|rocksdb|systemd|fmt|boost")
+
+    def test_first_program_of_the_manual(self):
+        project = self.directory / "first"
+        project.mkdir()
+        page = (ROOT / "docs/develop/cpp-client.md").read_text()
+        for name in ("CMakeLists.txt", "first.cpp"):
+            (project / name).write_text(re.search(rf"(?ms)^(?:#|//) {name}\n(.*?)^```", page)[1])
+        self.configure(project, self.find_it)
+        run(CMAKE, "--build", self.build)
+        self.assertEqual(run(self.build / "first", self.server.url),
+                         re.search(r"(?ms)^\$ build/first .*?\n(.*?)^```", page)[1])
+
+    def test_runs_beside_grpc_and_the_stubs_of_etcd(self):
+        grpc = pathlib.Path(os.environ.get("GRPC_PREFIX", "/usr"))
+        schemas = [f"messages/proto/{name}.proto" for name in ("kv", "auth", "rpc")]
+        run(grpc / "bin/protoc", "-I", ROOT, f"--cpp_out={self.directory}", *schemas)
+        run(grpc / "bin/protoc", "-I", ROOT, f"--grpc_out={self.directory}", schemas[-1],
+            f"--plugin=protoc-gen-grpc={grpc}/bin/grpc_cpp_plugin")
+        # BuildDependencies.cmake explains the depth.
+        search = {"PKG_CONFIG_PATH": f"{self.library.parent}/pkgconfig:{grpc}/lib/pkgconfig",
+                  "PKG_CONFIG_MAXIMUM_TRAVERSE_DEPTH": "7"}
+        flags = run("pkg-config", "--cflags", "--libs", "troupe-client", "grpc++", "protobuf", env=os.environ | search)
+        program = self.directory / "beside_grpc"
+        run(COMPILER, "-std=c++23", "-w", "-I", self.directory, HERE / "beside_grpc.cpp",
+            *self.directory.glob("messages/proto/*.cc"), *shlex.split(flags), "-o", program,
+            f"-Wl,-rpath,{self.library.parent}:{grpc}/lib")
+        self.assertEqual(run(program, self.server.address), "from gRPC\netcdserver: key is not provided\n")
 
 
 class InstalledSources(Installation):

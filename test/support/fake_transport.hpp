@@ -1,5 +1,6 @@
 #pragma once
 
+#include "actors/client/transport/call_of.hpp"
 #include "actors/client/transport/connection.hpp"
 
 #include <algorithm>
@@ -204,6 +205,12 @@ public:
     for (const auto* list : {&calls, &streams})
       for (const auto& one : *list)
         one->end(broken_connection());
+  }
+
+  time_point received_at;
+
+  time_point last_received() const override {
+    return received_at;
   }
 
   state connect() override {

@@ -16,10 +16,11 @@ struct backend {
   channel_list channels;
   /// See `connection_options`.
   std::optional<std::uint32_t> spread = {};
+  std::chrono::nanoseconds silence_timeout = {};
 };
 
 /// Returns a client that owns `parts` and stops the loop when its last copy is destroyed. The
-/// endpoints and TLS settings of `options` are not used.
+/// endpoints, TLS settings and `silence_timeout` of `options` are not used.
 client make_client(backend parts, const client_options& options);
 
 } // namespace troupe::clients

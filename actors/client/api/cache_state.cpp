@@ -86,9 +86,10 @@ cache_state::position cache_state::current() const {
   return {generation_, copy_->revision()};
 }
 
-bool cache_state::wait_for(position wanted, std::chrono::milliseconds timeout) const {
+bool cache_state::wait_for(position wanted, std::chrono::milliseconds timeout,
+                           const std::stop_token& stop) const {
   std::unique_lock lock{mutex_};
-  const bool reached = changed_.wait_for(lock, bounded(timeout), [&] {
+  const bool reached = changed_.wait_for(lock, stop, bounded(timeout), [&] {
     return end_
            || (copy_ && generation_ >= wanted.generation && copy_->revision() >= wanted.revision);
   });

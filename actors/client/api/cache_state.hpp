@@ -40,7 +40,8 @@ public:
   kv::range_result list(const kv::key_range& keys, std::int64_t revision) const;
   position current() const;
   /// Returns whether both parts of `wanted` were reached in time.
-  bool wait_for(position wanted, std::chrono::milliseconds timeout) const;
+  bool wait_for(position wanted, std::chrono::milliseconds timeout,
+                const std::stop_token& stop = {}) const;
 
   /// Returns a subscriber's next update or the cache's end. If there is none, it keeps `reader`
   /// until it wakes it, or until `forget`.
@@ -54,7 +55,7 @@ private:
   const mvcc::key_range keys_;
   const cache_options options_;
   mutable std::mutex mutex_;
-  mutable std::condition_variable changed_;
+  mutable std::condition_variable_any changed_;
   /// Null before the first load and after the end.
   std::unique_ptr<range_copy> copy_;
   std::uint64_t generation_ = 0;

@@ -6,6 +6,7 @@
 #include <chrono>
 #include <functional>
 #include <troupe/error.hpp>
+#include <troupe/kv.hpp>
 #include <variant>
 
 namespace troupe::clients {

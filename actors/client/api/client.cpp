@@ -1,8 +1,9 @@
-#include "actors/client/api/blocking_call.hpp"
 #include "actors/client/api/errors.hpp"
-#include "actors/client/api/proto_mapping.hpp"
+#include "actors/client/api/running_call.hpp"
 #include "actors/client/recipes/range_pager.hpp"
 
+#include <boost/preprocessor/seq/for_each.hpp>
+#include <boost/preprocessor/variadic/to_seq.hpp>
 #include <troupe/client.hpp>
 #include <utility>
 
@@ -11,62 +12,58 @@ namespace troupe {
 client::client(std::shared_ptr<clients::client_runtime> runtime) : runtime_{std::move(runtime)} {}
 
 template <class Request>
-typename Request::result client::call(const Request& request) const {
-  return clients::call_and_wait(*clients::checked(runtime_), request);
+kv::future<typename Request::result> client::start_call(Request request,
+                                                        const kv::call_options& options) const {
+  return clients::begin_request(clients::checked(runtime_), std::move(request), options);
 }
 
-template kv::put_result client::call(const kv::put&) const;
-template kv::get_result client::call(const kv::get&) const;
-template kv::range_result client::call(const kv::range&) const;
-template kv::erase_result client::call(const kv::erase&) const;
-template kv::txn_result client::call(const kv::txn&) const;
-template kv::done client::call(const kv::compact&) const;
-template kv::done client::call(const kv::release&) const;
-template kv::done client::call(const kv::proclaim&) const;
-template kv::election_status client::call(const kv::get_election&) const;
-template bool client::call(const kv::hold_barrier&) const;
-template bool client::call(const kv::wait_barrier&) const;
-template kv::enqueued client::call(const kv::enqueue&) const;
-template kv::cluster_status client::call(const kv::get_cluster&) const;
-template kv::member client::call(const kv::add_member&) const;
-template kv::done client::call(const kv::remove_member&) const;
-template kv::done client::call(const kv::promote_member&) const;
-template kv::done client::call(const kv::move_leader&) const;
+#define TROUPE_INSTANTIATE(unused_step, unused_data, name)                                         \
+  template kv::future<kv::name::result> client::start_call(kv::name, const kv::call_options&) const;
+BOOST_PP_SEQ_FOR_EACH(
+  TROUPE_INSTANTIATE, ,
+  BOOST_PP_VARIADIC_TO_SEQ(put, get, range, erase, txn, compact, create_lease, renew_lease,
+                           get_lease, list_leases, release, proclaim, get_election, hold_barrier,
+                           wait_barrier, enqueue, get_cluster, add_member, remove_member,
+                           promote_member, update_member, move_leader, add_user, remove_user,
+                           change_password, list_users, get_user, grant_role, revoke_role, add_role,
+                           remove_role, list_roles, get_role, grant_permission, revoke_permission,
+                           enable_auth, disable_auth, is_auth_enabled, get_status, defragment,
+                           list_alarms, clear_alarm))
+#undef TROUPE_INSTANTIATE
 
-std::int64_t client::put(std::string key, std::string value, lease_id lease) const {
-  return clients::call_and_wait(*clients::checked(runtime_),
-                                kv::put{std::move(key), std::move(value), lease})
-    .revision;
+std::int64_t client::put(std::string key, std::string value, lease_id lease,
+                         const kv::call_options& options) const {
+  return call(kv::put{std::move(key), std::move(value), lease}, options).revision;
 }
 
-std::optional<kv::entry> client::get(std::string key) const {
-  return call(kv::get{std::move(key)}).found;
+std::optional<kv::entry> client::get(std::string key, const kv::call_options& options) const {
+  return call(kv::get{std::move(key)}, options).found;
 }
 
 std::int64_t client::for_each(kv::key_range keys,
-                              const std::function<void(const kv::entry&)>& visit) const {
-  clients::range_pager pager{clients::to_proto(kv::range{std::move(keys)})};
+                              const std::function<void(const kv::entry&)>& visit,
+                              const kv::call_options& options) const {
+  clients::range_pager pager{{std::move(keys)}};
   while (!pager.done()) {
-    auto [status, page] =
-      clients::call_and_wait(*clients::checked(runtime_), clients::read_page{pager.request()});
+    const auto [status, page] = call(clients::read_page{pager.request()}, options);
     if (!status.ok()) {
       if (!pager.shrink_after(status.code))
         throw clients::read_error_of(status);
       continue;
     }
     pager.advance(page);
-    for (auto& pair : *page.mutable_kvs())
-      visit(clients::entry_of(pair));
+    for (const auto& pair : page.entries)
+      visit(pair);
   }
   return pager.revision();
 }
 
-std::int64_t client::erase(kv::key_range keys) const {
-  return call(kv::erase{std::move(keys)}).deleted;
+std::int64_t client::erase(kv::key_range keys, const kv::call_options& options) const {
+  return call(kv::erase{std::move(keys)}, options).deleted;
 }
 
-kv::txn_result client::commit(const kv::txn& txn) const {
-  return call(txn);
+kv::txn_result client::commit(const kv::txn& txn, const kv::call_options& options) const {
+  return call(txn, options);
 }
 
 } // namespace troupe

@@ -113,7 +113,8 @@ public:
     const auto id = add(kind::hold);
     auto on_acquired = [this, id](entry& it, const kv::granted& lease, const hold_result& place) {
       it.lease = lease.id;
-      holds_[lease.id] = id;
+      it.release = place.release;
+      holds_[name_of(it.release)] = id;
       if constexpr (std::is_same_v<Request, kv::grant>)
         take_promise(it).deliver(lease);
       else if constexpr (std::is_same_v<Request, kv::claim>)
@@ -137,16 +138,17 @@ public:
     // The owner may exit without waiting for the response. Its revocation must not overtake the
     // request, so the runtime keeps the lease until then.
     operation_id held{};
-    if (const auto found = holds_.find(request.held.lease); found != holds_.end()) {
+    if (const auto found = holds_.find(name_of({request.held.lease})); found != holds_.end()) {
       held = found->second;
       remove(held);
     }
-    runtime->finish(held, std::move(request), respond_to<typename Request::result>(id));
+    runtime->finish(runtime->new_id(), held, std::move(request),
+                    respond_to<typename Request::result>(id));
     return {};
   }
 
   caf::delegated<kv::done> release(kv::release& request) {
-    const auto found = holds_.find(request.lease);
+    const auto found = holds_.find(name_of(request));
     if (found == holds_.end())
       return call(request);
     const auto held = found->second;
@@ -154,7 +156,7 @@ public:
     if (auto& it = entries_.at(held); it.owner != entries_.at(id).promise.source())
       report_end(held, it, kv::error{kv::error_code::canceled, "another actor released the lease"});
     remove(held);
-    runtime->release(held, request.lease, respond_to<kv::done>(id));
+    runtime->release(held, request, respond_to<kv::done>(id));
     return {};
   }
 
@@ -179,7 +181,15 @@ private:
     caf::response_promise promise;
     caf::strong_actor_ptr owner = {};
     lease_id lease = {};
+    kv::release release = {};
   };
+
+  /// A lock on an existing lease is named by its key, and any other hold by its lease.
+  using hold_name = std::pair<lease_id, std::string>;
+
+  static hold_name name_of(const kv::release& request) {
+    return {request.key.empty() ? request.lease : lease_id{}, request.key};
+  }
 
   static caf::response_promise take_promise(entry& it) {
     return std::exchange(it.promise, {});
@@ -223,7 +233,7 @@ private:
 
   void remove(operation_id id) {
     const auto removed = entries_.extract(id);
-    holds_.erase(removed.mapped().lease);
+    holds_.erase(name_of(removed.mapped().release));
     if (const auto& owner = removed.mapped().owner) {
       const auto found = owned_.find(owner->address());
       found->second.erase(id);
@@ -246,7 +256,7 @@ private:
     if (it.what == kind::hold) {
       // The new entry keeps the actor, and so the connection, while the revocation is awaited.
       const auto revocation = add(entry{kind::call, {}});
-      runtime->abandon(id, it.lease, respond_to<kv::done>(revocation));
+      runtime->abandon(id, it.release, respond_to<kv::done>(revocation));
     } else {
       runtime->cancel(id);
     }
@@ -340,7 +350,7 @@ private:
   std::shared_ptr<actor_inbox> inbox_ = std::make_shared<actor_inbox>();
   std::map<operation_id, entry> entries_;
   std::map<caf::actor_addr, std::set<operation_id>> owned_;
-  std::map<lease_id, operation_id> holds_;
+  std::map<hold_name, operation_id> holds_;
   bool exiting_ = false;
 };
 

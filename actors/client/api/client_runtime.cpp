@@ -1,5 +1,8 @@
 #include "actors/client/api/client_runtime.hpp"
 
+#include <algorithm>
+#include <array>
+
 namespace troupe::clients {
 
 client_runtime::client_runtime(backend parts, const client_options& options)
@@ -8,7 +11,8 @@ client_runtime::client_runtime(backend parts, const client_options& options)
   connection_options settings{.user = options.user,
                               .password = options.password,
                               .connect_timeout = timeout_ * 9 / 10,
-                              .spread = parts.spread};
+                              .spread = parts.spread,
+                              .silence_timeout = parts.silence_timeout};
   loop_->post([this, channels = std::make_shared<channel_list>(std::move(parts.channels)),
                settings = std::move(settings)] {
     connection_ = std::make_unique<connection>(loop_, std::move(*channels), settings);
@@ -55,25 +59,36 @@ void client_runtime::hold(operation_id id, hold_request request, hold_handlers h
                                                                     bool contended) {
     on_end(reason, contended);
     // The lease of a deleted lock may have further keys, which would stay for a whole TTL.
-    if (reason.code() == kv::error_code::lock_lost)
-      start_call(new_id(), kv::release{holds_.at(id).lease()}, [](const auto&) {});
+    const auto& release = holds_.at(id).release_request();
+    if (reason.code() == kv::error_code::lock_lost
+        || (!contended && (reason.code() == kv::error_code::timeout || !release.key.empty())))
+      start_release(release);
     holds_.erase(id);
   };
   loop_->post([this, id, request = std::move(request), handlers = std::move(handlers)]() mutable {
+    // A lock must not keep a lease alive whose owner hangs.
+    if (request.lease != lease_id{} && !request.may_renew)
+      for (const auto& [other, holder] : holds_)
+        if (holder.lease() == request.lease && holder.request().may_renew)
+          request.may_renew = holder.request().may_renew;
     holds_.try_emplace(id, context(), std::move(request), std::move(handlers));
   });
 }
 
-void client_runtime::release(operation_id id, lease_id lease, completion<kv::done> done) {
-  loop_->post(
-    [this, id, lease, done = std::move(done)]() mutable { revoke(id, lease, std::move(done)); });
+void client_runtime::release(operation_id id, kv::release request, completion<kv::done> done,
+                             own_timeout timeout) {
+  loop_->post([=, this, request = std::move(request), done = std::move(done)] {
+    revoke(id, request, done, timeout);
+  });
 }
 
-void client_runtime::abandon(operation_id id, lease_id lease, completion<kv::done> done) {
-  loop_->post([this, id, lease, done = std::move(done)] { revoke_briefly(id, lease, done); });
+void client_runtime::abandon(operation_id id, kv::release request, completion<kv::done> done) {
+  loop_->post([this, id, request = std::move(request), done = std::move(done)] {
+    revoke_briefly(id, request, done);
+  });
 }
 
-void client_runtime::revoke_briefly(operation_id id, lease_id lease,
+void client_runtime::revoke_briefly(operation_id id, const kv::release& request,
                                     const completion<kv::done>& done) {
   const auto timer = new_id();
   const auto max_wait = overdue_revocations_ == 0 ? grace_period : std::chrono::seconds{0};
@@ -82,7 +97,7 @@ void client_runtime::revoke_briefly(operation_id id, lease_id lease,
     done(kv::done{});
     calls_.erase(operation_id{timer});
   });
-  revoke(id, lease, [this, timer, done](const auto&) {
+  revoke(id, request, [this, timer, done](const auto&) {
     if (calls_.erase(timer) > 0)
       done(kv::done{});
     else
@@ -92,6 +107,8 @@ void client_runtime::revoke_briefly(operation_id id, lease_id lease,
 
 void client_runtime::after_grace_period(std::function<void()> done) {
   loop_->post([this, id = new_id(), done = std::move(done)] {
+    if (connection_ == nullptr) // posted by the loop itself, after the destructor's task
+      return;
     grace_timers_[id] = context().start_timer(grace_period, [this, id, done] {
       done();
       grace_timers_.erase(operation_id{id});
@@ -99,28 +116,47 @@ void client_runtime::after_grace_period(std::function<void()> done) {
   });
 }
 
-void client_runtime::revoke(operation_id id, lease_id lease, completion<kv::done> done) {
+void client_runtime::revoke(operation_id id, kv::release request, completion<kv::done> done,
+                            own_timeout timeout) {
   if (const auto held = holds_.extract(id))
-    lease = held.mapped().lease();
-  if (lease == lease_id{})
-    done(kv::done{});
-  else
-    start_call(new_id(), kv::release{lease}, std::move(done));
+    request = held.mapped().release_request();
+  start_release(request, std::move(done), timeout);
 }
 
-void client_runtime::end_hold_of(lease_id lease) {
-  if (lease == lease_id{})
-    return;
-  for (auto& [id, holder] : holds_)
-    if (holder.lease() == lease)
-      return holder.end(kv::error{kv::error_code::canceled, "the lease was released"});
+void client_runtime::start_release(const kv::release& request, completion<kv::done> done,
+                                   own_timeout timeout) {
+  if (request.lease == lease_id{} && request.key.empty())
+    return done ? done(kv::done{}) : void{};
+  const auto on_result = [this, request,
+                          done = std::move(done)](result_or_error<kv::done>&& outcome) {
+    using enum kv::error_code;
+    const auto* failure = std::get_if<kv::error>(&outcome);
+    if (failure != nullptr && !request.key.empty()
+        && (failure->outcome() == kv::outcome::unknown
+            || std::ranges::contains(std::array{unavailable, kv::error_code::timeout, overloaded},
+                                     failure->code())))
+      after_grace_period([this, request] { start_release(request); });
+    if (done)
+      done(std::move(outcome));
+  };
+  start_call(new_id(), request, on_result, timeout);
+}
+
+void client_runtime::end_holds_of(const kv::release& request) {
+  for (auto next = holds_.begin(); next != holds_.end();) {
+    auto& holder = (next++)->second;
+    if (request.key.empty() ? request.lease != lease_id{} && holder.lease() == request.lease
+                            : holder.release_request().key == request.key)
+      holder.end(kv::error{kv::error_code::canceled, "the lease was released"});
+  }
 }
 
 void client_runtime::cancel(operation_id id) {
   loop_->post([this, id] {
     calls_.erase(id);
     feeds_.erase(id);
-    holds_.erase(id);
+    if (const auto held = holds_.extract(id); held && !held.mapped().release_request().key.empty())
+      start_release(held.mapped().release_request());
   });
 }
 

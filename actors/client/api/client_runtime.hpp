@@ -58,27 +58,40 @@ public:
     return loop_->now();
   }
 
+  /// Replaces `timeout()` for one operation.
+  using own_timeout = std::optional<std::chrono::milliseconds>;
+
   /// Runs a request of requests.hpp.
   template <class Request>
-  void call(operation_id id, Request request, completion<typename Request::result> done) {
-    loop_->post([this, id, request = std::move(request), done = std::move(done)]() mutable {
-      if (calls_.size() >= max_calls)
-        return done(
-          kv::error{kv::error_code::overloaded, "the client has too many requests in progress"});
-      if constexpr (std::is_same_v<Request, kv::release>)
-        end_hold_of(request.lease);
-      start_call(id, request, std::move(done));
-    });
+  void call(operation_id id, Request request, completion<typename Request::result> done,
+            own_timeout timeout = {}) {
+    if constexpr (requires { request.max_wait; })
+      request.max_wait = std::min(request.max_wait, timeout.value_or(kv::forever));
+    if constexpr (requires { unary::rpc_of(request); })
+      call(id, unary::rpc_of(request), std::move(done), timeout);
+    else
+      loop_->post([=, this, request = std::move(request), done = std::move(done)] mutable {
+        if (calls_.size() >= max_calls)
+          return done(
+            kv::error{kv::error_code::overloaded, "the client has too many requests in progress"});
+        if constexpr (std::is_same_v<Request, kv::release>) {
+          end_holds_of(request);
+          start_release(request, std::move(done), timeout);
+        } else {
+          start_call(id, request, std::move(done), timeout);
+        }
+      });
   }
 
   /// Starts a subscription of update_feed.hpp.
   template <class Request>
-  void subscribe(operation_id id, Request request,
-                 feed_handlers<typename Request::update> handlers) {
+  void subscribe(operation_id id, Request request, feed_handlers<typename Request::update> handlers,
+                 own_timeout timeout = {}) {
     handlers.on_end = [this, id, on_end = std::move(handlers.on_end)](const kv::error& reason) {
       on_end(reason);
       feeds_.erase(id);
     };
+    handlers.start_timeout = timeout;
     loop_->post([this, id, request = std::move(request), handlers = std::move(handlers)]() mutable {
       feeds_[id] = start_feed(context(), request, std::move(handlers));
     });
@@ -92,28 +105,34 @@ public:
 
   void hold(operation_id id, hold_request request, hold_handlers handlers);
 
-  /// Ends a hold and revokes its lease, or `lease` if the hold has ended already.
-  void release(operation_id id, lease_id lease, completion<kv::done> done);
+  /// Ends a hold and releases it, with `request` if the hold has ended already.
+  void release(operation_id id, kv::release request, completion<kv::done> done,
+               own_timeout timeout = {});
 
   /// `release` for destructors: calls `done` after a second at most, and at once while an earlier
   /// revocation is overdue. The revocation continues for as long as the runtime exists.
-  void abandon(operation_id id, lease_id lease, completion<kv::done> done);
+  void abandon(operation_id id, kv::release request, completion<kv::done> done);
 
-  /// Runs the last request of a hold, and then abandons the hold whatever the outcome.
-  template <class Request, class Result = typename Request::result>
-  void finish(operation_id id, Request request, completion<Result> done) {
+  /// Runs the last request of the hold `held` as the call `id`, and then abandons the hold whatever
+  /// the outcome.
+  template <class Request, class Result = Request::result>
+  void finish(operation_id id, operation_id held, Request request, completion<Result> done,
+              own_timeout timeout = {}) {
     const auto lease = request.held.lease;
-    call(new_id(), std::move(request),
-         [this, id, lease, done = std::move(done)](const result_or_error<Result>& outcome) {
-           revoke_briefly(id, lease,
-                          [done, outcome](const auto&) { done(result_or_error<Result>{outcome}); });
-         });
+    call(
+      id, std::move(request),
+      [this, held, lease, done = std::move(done)](const result_or_error<Result>& outcome) {
+        revoke_briefly(held, {lease},
+                       [done, outcome](const auto&) { done(result_or_error<Result>{outcome}); });
+      },
+      timeout);
   }
 
   /// Calls `done` once a call without a requester has been awaited long enough.
   void after_grace_period(std::function<void()> done);
 
-  /// Ends any operation without a callback. The lease of a hold is left to expire.
+  /// Ends any operation without a callback. The lease of a hold is left to expire, but a lock
+  /// on an existing lease is released.
   void cancel(operation_id id);
 
 private:
@@ -121,25 +140,32 @@ private:
   static constexpr std::size_t max_calls = 100'000;
   static constexpr std::chrono::seconds grace_period{1};
 
-  call_context context() {
-    return {*connection_, timeout_};
+  call_context context(own_timeout timeout = {}) {
+    return {*connection_, timeout.value_or(timeout_)};
   }
 
   /// `release` on the loop.
-  void revoke(operation_id id, lease_id lease, completion<kv::done> done);
+  void revoke(operation_id id, kv::release request, completion<kv::done> done,
+              own_timeout timeout = {});
 
   /// `abandon` on the loop.
-  void revoke_briefly(operation_id id, lease_id lease, const completion<kv::done>& done);
+  void revoke_briefly(operation_id id, const kv::release& request,
+                      const completion<kv::done>& done);
 
-  /// Reports the loss of `lease` to its holder, if this client has one.
-  void end_hold_of(lease_id lease);
+  /// A release cannot be canceled. One with a key is repeated after `done` has reported a failure,
+  /// because the key would stay for as long as its lease.
+  void start_release(const kv::release& request, completion<kv::done> done = {},
+                     own_timeout timeout = {});
+
+  /// Reports the loss of what `request` releases to its holders in this client.
+  void end_holds_of(const kv::release& request);
 
   template <class Request>
   void start_call(operation_id id, const Request& request,
-                  completion<typename Request::result> done) {
-    using result = typename Request::result;
+                  completion<typename Request::result> done, own_timeout timeout) {
+    using result = Request::result;
     calls_[id] = start(
-      context(), request,
+      context(timeout), request,
       completion<result>{[this, id, done = std::move(done)](result_or_error<result>&& outcome) {
         done(std::move(outcome));
         calls_.erase(operation_id{id});

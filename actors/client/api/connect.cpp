@@ -26,7 +26,8 @@ client client::connect(const client_options& options) try {
     settings.credentials = dial::load_credentials(files);
   auto loop = clients::make_thread_loop();
   auto channels = clients::make_grpc_channels(loop, addresses, settings);
-  return clients::make_client({std::move(loop), std::move(channels), clients::next_spread()},
+  return clients::make_client({std::move(loop), std::move(channels), clients::next_spread(),
+                               clients::bounded(options.silence_timeout)},
                               options);
 } catch (const dial::bad_tls_file& failure) {
   throw kv::error{kv::error_code::invalid_argument, failure.what()};

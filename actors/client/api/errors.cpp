@@ -25,6 +25,10 @@ constexpr auto codes_by_cause = std::to_array<std::pair<errc, kv::error_code>>({
   {errc::auth_old_revision, kv::error_code::unauthenticated},
   {errc::invalid_auth_token, kv::error_code::unauthenticated},
   {errc::no_password_user, kv::error_code::unauthenticated},
+  {errc::user_not_found, kv::error_code::not_found},
+  {errc::role_not_found, kv::error_code::not_found},
+  {errc::user_exists, kv::error_code::already_exists},
+  {errc::role_exists, kv::error_code::already_exists},
   {errc::timeout, kv::error_code::timeout},
   {errc::timeout_leader_failure, kv::error_code::timeout},
   {errc::timeout_connection_lost, kv::error_code::timeout},
@@ -70,12 +74,17 @@ kv::error read_error_of(call_status status) {
   return error_of(status);
 }
 
-kv::error error_of(const pb::WatchResponse& canceled) {
-  if (canceled.compact_revision() != 0)
+kv::error lease_not_renewed() {
+  return kv::error{kv::error_code::unavailable,
+                   "the lease may have expired: no renewal succeeded within its TTL"};
+}
+
+kv::error error_of(const wire::watch_response& canceled) {
+  if (canceled.compact_revision != 0)
     return kv::error{kv::error_code::compacted, std::string{status_of(errc::compacted).text}
                                                   + "; the oldest revision is "
-                                                  + std::to_string(canceled.compact_revision())};
-  const auto& reason = canceled.cancel_reason();
+                                                  + std::to_string(canceled.compact_revision)};
+  const auto& reason = canceled.cancel_reason;
   return kv::error{code_of(grpc_code::unknown, reason),
                    "the server canceled the watch" + (reason.empty() ? "" : ": " + reason)};
 }

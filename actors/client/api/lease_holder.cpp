@@ -21,11 +21,24 @@ lease_holder::lease_holder(const call_context& on, hold_request request, hold_ha
     });
     return;
   }
-  pb::LeaseGrantRequest grant;
-  grant.set_ttl(request_.ttl.count());
-  step_ = on_.to.call(grant, on_.options(),
+  if (request_.timeout) {
+    // The extra second is for leaving the queue in the usual way.
+    request_.max_wait = std::min(request_.max_wait, *request_.timeout);
+    timeout_timer_ = on_.start_timer(bounded(*request_.timeout) + std::chrono::seconds{1}, [this] {
+      end(kv::error{kv::error_code::timeout, "timed out while waiting for " + request_.name});
+    });
+  }
+  if (request_.lease != lease_id{})
+    keep(request_.lease, on_.after(request_.timeout.value_or(on_.timeout)));
+  else
+    grant(request_.ttl);
+}
+
+void lease_holder::grant(std::chrono::seconds ttl) {
+  step_ = on_.to.call(wire::grant_request{ttl},
+                      {.deadline = on_.after(request_.timeout.value_or(on_.timeout))},
                       [this, sent = on_.to.loop().now()](const call_status& status,
-                                                         const pb::LeaseGrantResponse& response) {
+                                                         const wire::lease_response& response) {
                         if (status.ok())
                           on_granted(response, sent);
                         else
@@ -33,9 +46,16 @@ lease_holder::lease_holder(const call_context& on, hold_request request, hold_ha
                       });
 }
 
-void lease_holder::on_granted(const pb::LeaseGrantResponse& response, time_point sent) {
-  lease_ = {.id = {response.id()}, .ttl = std::chrono::seconds{response.ttl()}};
-  cluster_ = {response.header().cluster_id()};
+void lease_holder::on_granted(const wire::lease_response& response, time_point sent) {
+  release_.lease = response.lease.id;
+  cluster_ = {response.header.cluster};
+  // See `lock_mode::owner`. The new lease is not renewed.
+  if (request_.lease != lease_id{}) {
+    release_.key = queue_key(request_.name, release_.lease.value);
+    request_.mode.owner = request_.lease;
+    return acquire();
+  }
+  lease_ = response.lease;
   const auto now = on_.to.loop().now();
   if (now - sent <= bounded(lease_.ttl) / 3)
     return start_holding(sent);
@@ -53,17 +73,38 @@ void lease_holder::on_granted(const pb::LeaseGrantResponse& response, time_point
 void lease_holder::start_holding(time_point renewed) {
   const auto valid_until = renewed + bounded(lease_.ttl);
   extend(valid_until);
-  renewals_ = keep_alive(on_.to, lease_.id.value, valid_until,
-                         {.on_renewed =
-                            [this](const pb::LeaseKeepAliveResponse& response, time_point until) {
-                              extend(until);
-                              if (request_.what != hold_request::kind::lease)
-                                check_history(response.header());
-                            },
+  keep(lease_.id, valid_until);
+  acquire();
+}
+
+void lease_holder::keep(lease_id lease, time_point valid_until) {
+  renewals_ = keep_alive(on_.to, lease.value, valid_until,
+                         {.on_renewed = std::bind_front(&lease_holder::on_renewed, this),
                           .on_lost = [this](const call_status& status) { on_lease_lost(status); },
                           .may_renew = request_.may_renew});
-  if (request_.what == hold_request::kind::lease)
-    return handlers_.on_acquired(lease_, {});
+}
+
+void lease_holder::on_renewed(const wire::lease_response& response, time_point valid_until) {
+  const bool is_adopted = lease_.id == lease_id{};
+  const bool is_lock = request_.what != hold_request::kind::lease;
+  if (is_adopted)
+    lease_ = {request_.lease, response.lease.ttl};
+  extend(valid_until);
+  if (is_adopted && is_lock) {
+    grant(lease_.ttl);
+  } else if (is_adopted) {
+    release_.lease = lease_.id;
+    acquire();
+  } else if (is_lock) {
+    check_history(response.header);
+  }
+}
+
+void lease_holder::acquire() {
+  if (request_.what == hold_request::kind::lease) {
+    timeout_timer_.reset();
+    return handlers_.on_acquired(lease_, {{{lease_.id}}, {}, release_});
+  }
   auto wait = start_wait();
   wait->limit(on_.after(request_.max_wait), on_.timeout);
   step_ = std::move(wait);
@@ -75,7 +116,8 @@ limited_wait_ptr lease_holder::start_wait() {
     return wait_for_item(on_.to, request_.name, lease_.id, done);
   if (request_.what == hold_request::kind::barrier)
     return wait_to_enter(on_.to, request_.name, request_.mode.holders, lease_.id, done);
-  return wait_for_turn(on_.to, request_.name, lease_.id.value, request_.value, done, request_.mode);
+  return wait_for_turn(on_.to, request_.name, release_.lease.value, request_.value, done,
+                       request_.mode);
 }
 
 void lease_holder::extend(time_point valid_until) {
@@ -86,24 +128,23 @@ void lease_holder::extend(time_point valid_until) {
   handlers_.on_extended(valid_until);
 }
 
-void lease_holder::check_history(const pb::ResponseHeader& renewal) {
+void lease_holder::check_history(const wire::response_header& renewal) {
   const auto end_as_restored = [this] {
     end(kv::error{kv::error_code::lock_lost, "the cluster was restored or replaced"});
   };
   // A proxy may leave the header empty.
-  if (cluster_.value != 0 && renewal.cluster_id() != 0 && renewal.cluster_id() != cluster_.value)
+  if (cluster_.value != 0 && renewal.cluster != 0 && renewal.cluster != cluster_.value)
     return end_as_restored();
-  const auto seen = std::exchange(revision_, std::max(revision_, renewal.revision()));
-  if (renewal.revision() >= seen)
+  const auto seen = std::exchange(revision_, std::max(revision_, renewal.revision));
+  if (renewal.revision >= seen)
     return;
   // A restored etcd may keep its ID. A linearizable read tells it from a member that lags.
-  pb::RangeRequest read;
-  read.set_key(request_.name + "/");
-  revision_read_ = on_.to.call(read, on_.options(),
-                               [=](const call_status& status, const pb::RangeResponse& response) {
-                                 if (status.ok() && response.header().revision() < seen)
-                                   end_as_restored();
-                               });
+  revision_read_ =
+    on_.to.call(wire::range_request{{request_.name + "/"}}, on_.options(),
+                [=](const call_status& status, const wire::range_response& response) {
+                  if (status.ok() && response.header.revision < seen)
+                    end_as_restored();
+                });
 }
 
 void lease_holder::on_turn(const call_status& status, const queue_entry& entry,
@@ -117,7 +158,9 @@ void lease_holder::on_turn(const call_status& status, const queue_entry& entry,
     return give_up(read_error_of(status));
   const hold_result place{
     {{lease_.id, entry.key, entry.create_revision, cluster_}, request_.name, entry.held_since},
-    item};
+    item,
+    release_};
+  timeout_timer_.reset();
   revision_ = std::max(revision_, entry.held_since);
   // A participant deletes its own key while it leaves a barrier.
   if (request_.what != hold_request::kind::barrier)
@@ -130,14 +173,13 @@ void lease_holder::on_turn(const call_status& status, const queue_entry& entry,
 }
 
 void lease_holder::on_lease_lost(const call_status& status) {
-  if (status.code != grpc_code::deadline_exceeded)
+  if (status.code != grpc_code::deadline_exceeded || lease_.id == lease_id{})
     return end(read_error_of(status));
-  end(kv::error{kv::error_code::unavailable,
-                "the lease may have expired: no renewal succeeded within its TTL"});
+  end(lease_not_renewed());
 }
 
 void lease_holder::give_up(const kv::error& reason, bool contended) {
-  step_ = start(on_, kv::release{lease_.id},
+  step_ = start(on_, release_,
                 [this, reason, contended](const auto&) { end(kv::error{reason}, contended); });
   renewals_.reset();
 }

@@ -15,13 +15,18 @@ struct hold_request {
   enum class kind : std::uint8_t { lease, lock, barrier, item };
 
   hold_request(const kv::grant& request)
-      : ttl{request.ttl}, margin{request.margin}, may_renew{request.may_renew} {}
+      : ttl{request.ttl}, margin{request.margin}, may_renew{request.may_renew},
+        lease{request.lease} {}
 
-  hold_request(const kv::lock& request) : hold_request{request, kind::lock} {}
+  hold_request(const kv::lock& request) : hold_request{request, kind::lock} {
+    lease = request.lease;
+  }
+
   hold_request(const kv::claim& request) : hold_request{request, kind::item} {}
 
   hold_request(const kv::campaign& request) : hold_request{request, kind::lock} {
     value = request.value;
+    lease = request.lease;
   }
 
   hold_request(const kv::read_lock& request)
@@ -40,11 +45,15 @@ struct hold_request {
   std::chrono::seconds ttl;
   std::chrono::milliseconds margin{0};
   std::function<bool()> may_renew;
+  /// An existing lease to use.
+  lease_id lease;
   std::string name;
   std::string value;
   /// For a barrier, `holders` is its count.
   lock_mode mode;
   std::chrono::milliseconds max_wait = kv::forever;
+  /// See `kv::call_options`.
+  std::optional<std::chrono::milliseconds> timeout;
 
 private:
   template <class Request>
@@ -56,6 +65,8 @@ private:
 /// The fields of the results of locks, barriers and claims.
 struct hold_result : kv::entered {
   kv::entry item = {};
+  /// See `lease_holder::release_request`.
+  kv::release release = {};
 
   kv::claimed claim() const {
     return {*this, item};
@@ -63,7 +74,7 @@ struct hold_result : kv::entered {
 };
 
 struct hold_handlers {
-  /// `place` is empty if only a lease was asked for.
+  /// `place` has only `lease` and `release` if only a lease was asked for.
   std::function<void(const kv::granted& lease, const hold_result& place)> on_acquired;
   /// The lease does not expire before this time. Called first, and with each renewal.
   std::function<void(time_point valid_until)> on_extended;
@@ -72,8 +83,8 @@ struct hold_handlers {
   std::function<void(const kv::error& reason, bool contended)> on_end;
 };
 
-/// Grants a lease, keeps it alive, and acquires what was requested with it. Destroying the holder
-/// leaves the lease to expire.
+/// Grants or adopts a lease, keeps it alive, and acquires what was requested with it. Destroying
+/// the holder leaves the lease to expire.
 class lease_holder {
 public:
   lease_holder(const call_context& on, hold_request request, hold_handlers handlers);
@@ -86,16 +97,29 @@ public:
     return lease_.id;
   }
 
+  const hold_request& request() const {
+    return request_;
+  }
+
+  /// Returns what undoes the hold so far. It has a key for a lock on an existing lease.
+  const kv::release& release_request() const {
+    return release_;
+  }
+
   /// Calls `on_end`.
   void end(const kv::error& reason, bool contended = false);
 
 private:
-  void on_granted(const pb::LeaseGrantResponse& response, time_point sent);
+  void grant(std::chrono::seconds ttl);
+  void on_granted(const wire::lease_response& response, time_point sent);
   /// `renewed` is when the grant or the last renewal was sent.
   void start_holding(time_point renewed);
+  void keep(lease_id lease, time_point valid_until);
+  void on_renewed(const wire::lease_response& response, time_point valid_until);
+  void acquire();
   void extend(time_point valid_until);
   /// Ends a lock whose lease has outlived a restore. May destroy the holder.
-  void check_history(const pb::ResponseHeader& renewal);
+  void check_history(const wire::response_header& renewal);
   limited_wait_ptr start_wait();
   void on_turn(const call_status& status, const queue_entry& entry, const kv::entry& item = {});
   void on_lease_lost(const call_status& status);
@@ -106,12 +130,14 @@ private:
   hold_request request_;
   hold_handlers handlers_;
   kv::granted lease_;
+  kv::release release_;
   cluster_id cluster_;
   /// The highest that the holder has seen.
   std::int64_t revision_ = 0;
   operation_ptr revision_read_;
   operation_ptr renewals_;
   operation_ptr margin_timer_;
+  operation_ptr timeout_timer_;
   /// The grant, its first renewal, the wait for the turn, the wait for the key's deletion, or the
   /// revocation.
   operation_ptr step_;

@@ -1,8 +1,8 @@
 #include "actors/client/api/requests.hpp"
 
 #include "actors/client/api/errors.hpp"
-#include "actors/client/api/proto_mapping.hpp"
 #include "actors/client/recipes/cluster_observer.hpp"
+#include "actors/client/recipes/lease_keeper.hpp"
 #include "actors/client/recipes/wait_queue.hpp"
 
 #include <memory>
@@ -26,16 +26,14 @@ operation_ptr send_request(const call_context& on, const Request& request, compl
                     });
 }
 
-constexpr auto ignore_response = [](const auto&) { return kv::done{}; };
-
 /// Commits `txn` if `held` is still held. Fails with `lock_lost` if any condition is false.
 operation_ptr commit_guarded(const call_context& on, const kv::acquired& held, kv::txn txn,
                              const char* failure, completion<kv::done> done) {
   // Without `exists`, a token of 0 would match a missing key.
   txn.when(kv::exists(held.key), held.guard());
-  return send_request(on, to_proto(txn), std::move(done),
-                      [failure](const pb::TxnResponse& response) -> result_or_error<kv::done> {
-                        if (response.succeeded())
+  return send_request(on, wire::request_of(txn), std::move(done),
+                      [failure](const wire::txn_response& response) -> result_or_error<kv::done> {
+                        if (response.succeeded)
                           return kv::done{};
                         return kv::error{kv::error_code::lock_lost, failure};
                       });
@@ -52,8 +50,9 @@ public:
     });
     // A last read decides, so that even a wait of zero finds an open barrier.
     timer_ = on.start_timer(request.max_wait, [this, on, key = request.key, done] {
-      last_read_ = send_request(on, to_proto(kv::get{key}), done,
-                                [](const pb::RangeResponse& read) { return read.kvs().empty(); });
+      last_read_ =
+        send_request(on, wire::request_of(kv::get{key}), done,
+                     [](const wire::range_response& read) { return read.entries.empty(); });
     });
   }
 
@@ -63,53 +62,61 @@ private:
   operation_ptr last_read_;
 };
 
+class lease_release : public operation {
+public:
+  lease_release(const call_context& on, const kv::release& request, completion<kv::done> done) {
+    const auto erase = [this, on, key = request.key, done] {
+      step_ = on.to.call_as<std::tuple<>>(rpc_method::kv_delete_range, kv::erase{key}, on.options(),
+                                          [done](const call_status& status, auto) {
+                                            done(status.ok() ? result_or_error<kv::done>{}
+                                                             : error_of(status));
+                                          });
+    };
+    if (request.lease == lease_id{} && !request.key.empty()) {
+      erase();
+      return;
+    }
+    step_ = on.to.call_as<std::tuple<>>(
+      rpc_method::lease_revoke, wire::message(request.lease), on.options(),
+      [erase, has_key = !request.key.empty(), done](const call_status& status, auto) {
+        if (!status.ok() && status.code != grpc_code::not_found)
+          done(error_of(status));
+        else if (has_key)
+          erase();
+        else
+          done(kv::done{});
+      });
+  }
+
+private:
+  operation_ptr step_;
+};
+
 } // namespace
-
-operation_ptr start(const call_context& on, const kv::put& request,
-                    completion<kv::put_result> done) {
-  return send_request(on, to_proto(request), std::move(done), put_result_of);
-}
-
-operation_ptr start(const call_context& on, const kv::get& request,
-                    completion<kv::get_result> done) {
-  return send_request(on, to_proto(request), std::move(done), get_result_of);
-}
 
 operation_ptr start(const call_context& on, const kv::range& request,
                     completion<kv::range_result> done) {
-  return send_request(
-    on, to_proto(request), std::move(done),
-    [request](pb::RangeResponse& response) { return range_result_of(request, response); });
-}
-
-operation_ptr start(const call_context& on, const kv::erase& request,
-                    completion<kv::erase_result> done) {
-  return send_request(on, to_proto(request), std::move(done), erase_result_of);
+  return send_request(on, wire::range_request{request}, std::move(done),
+                      [request](auto& response) { return wire::result_of(request, response); });
 }
 
 operation_ptr start(const call_context& on, const kv::txn& request,
                     completion<kv::txn_result> done) {
-  return send_request(on, to_proto(request), std::move(done), [request](pb::TxnResponse& response) {
-    return txn_result_of(request, response);
-  });
+  return send_request(on, wire::request_of(request), std::move(done),
+                      [request](auto& response) { return wire::result_of(request, response); });
 }
 
-operation_ptr start(const call_context& on, const kv::compact& request, completion<kv::done> done) {
-  pb::CompactionRequest message;
-  message.set_revision(request.revision);
-  return send_request(on, message, std::move(done), ignore_response);
+operation_ptr start(const call_context& on, const kv::renew_lease& request,
+                    completion<kv::granted> done) {
+  // The caller destroys the keeper after its first renewal.
+  return keep_alive(
+    on.to, request.lease.value, on.after(on.timeout),
+    {.on_renewed = [done](const auto& response, time_point) { done(response.lease); },
+     .on_lost = [done](const call_status& status) { done(read_error_of(status)); }});
 }
 
 operation_ptr start(const call_context& on, const kv::release& request, completion<kv::done> done) {
-  pb::LeaseRevokeRequest message;
-  message.set_id(request.lease.value);
-  return on.to.call(message, on.options(),
-                    [done = std::move(done)](const call_status& status, auto&&) {
-                      if (status.ok() || status.code == grpc_code::not_found)
-                        done(kv::done{});
-                      else
-                        done(error_of(status));
-                    });
+  return std::make_unique<lease_release>(on, request, std::move(done));
 }
 
 operation_ptr start(const call_context& on, const kv::proclaim& request,
@@ -131,18 +138,18 @@ operation_ptr start(const call_context& on, const kv::acknowledge& request,
 
 operation_ptr start(const call_context& on, const kv::get_election& request,
                     completion<kv::election_status> done) {
-  return send_request(on, first_in_queue(request.name), std::move(done),
-                      [](pb::RangeResponse& first) {
-                        return kv::election_status{.leader = get_result_of(first).found};
-                      });
+  return send_request(
+    on, first_in_queue(request.name), std::move(done), [](wire::range_response& first) {
+      return kv::election_status{.leader = wire::result_of(kv::get{}, first).found};
+    });
 }
 
 operation_ptr start(const call_context& on, const kv::hold_barrier& request,
                     completion<bool> done) {
   const auto txn =
     kv::txn{}.when(kv::missing(request.key)).then(kv::put{request.key, {}, request.lease});
-  return send_request(on, to_proto(txn), std::move(done),
-                      [](const pb::TxnResponse& response) { return response.succeeded(); });
+  return send_request(on, wire::request_of(txn), std::move(done),
+                      [](const wire::txn_response& response) { return response.succeeded; });
 }
 
 operation_ptr start(const call_context& on, const kv::wait_barrier& request,
@@ -154,36 +161,12 @@ operation_ptr start(const call_context& on, const kv::get_cluster&,
                     completion<kv::cluster_status> done) {
   return read_cluster(
     on.to, on.after(on.timeout),
-    [done = std::move(done)](const call_status& status, const cluster_view& view) {
+    [done = std::move(done)](const call_status& status, const kv::cluster_status& view) {
       if (status.ok())
-        done(cluster_status_of(view));
+        done(view);
       else
         done(read_error_of(status));
     });
-}
-
-operation_ptr start(const call_context& on, const kv::add_member& request,
-                    completion<kv::member> done) {
-  pb::MemberAddRequest message;
-  message.mutable_peerurls()->Add(request.peer_urls.begin(), request.peer_urls.end());
-  message.set_islearner(request.learner);
-  return send_request(on, message, std::move(done), [](const pb::MemberAddResponse& response) {
-    return member_of(response.member());
-  });
-}
-
-operation_ptr start(const call_context& on, const kv::remove_member& request,
-                    completion<kv::done> done) {
-  pb::MemberRemoveRequest message;
-  message.set_id(request.id.value);
-  return send_request(on, message, std::move(done), ignore_response);
-}
-
-operation_ptr start(const call_context& on, const kv::promote_member& request,
-                    completion<kv::done> done) {
-  pb::MemberPromoteRequest message;
-  message.set_id(request.id.value);
-  return send_request(on, message, std::move(done), ignore_response);
 }
 
 operation_ptr start(const call_context& on, const kv::move_leader& request,
@@ -199,10 +182,11 @@ operation_ptr start(const call_context& on, const kv::move_leader& request,
 
 operation_ptr start(const call_context& on, const read_page& request,
                     completion<read_page::result> done) {
-  return on.to.call(request.request, on.options(),
-                    [done = std::move(done)](const call_status& status, pb::RangeResponse&& page) {
-                      done(read_page::result{status, std::move(page)});
-                    });
+  return on.to.call(
+    request.request, on.options(),
+    [done = std::move(done)](const call_status& status, wire::range_response&& page) {
+      done(read_page::result{status, std::move(page)});
+    });
 }
 
 } // namespace troupe::clients

@@ -2,6 +2,7 @@
 
 #include "actors/client/api/call_context.hpp"
 #include "actors/client/api/double_barrier.hpp"
+#include "actors/client/api/unary_requests.hpp"
 #include "actors/client/api/work_queue.hpp"
 
 #include <troupe/coordination.hpp>
@@ -11,13 +12,11 @@
 /// The requests that have one result. Each function starts one and calls `done` once.
 namespace troupe::clients {
 
-operation_ptr start(const call_context& on, const kv::put&, completion<kv::put_result> done);
-operation_ptr start(const call_context& on, const kv::get&, completion<kv::get_result> done);
 operation_ptr start(const call_context& on, const kv::range&, completion<kv::range_result> done);
-operation_ptr start(const call_context& on, const kv::erase&, completion<kv::erase_result> done);
 operation_ptr start(const call_context& on, const kv::txn&, completion<kv::txn_result> done);
-operation_ptr start(const call_context& on, const kv::compact&, completion<kv::done> done);
 
+operation_ptr start(const call_context& on, const kv::renew_lease&, completion<kv::granted> done);
+/// Revokes the lease, and then deletes the key, each if it is set.
 operation_ptr start(const call_context& on, const kv::release&, completion<kv::done> done);
 operation_ptr start(const call_context& on, const kv::proclaim&, completion<kv::done> done);
 operation_ptr start(const call_context& on, const kv::get_election&,
@@ -29,16 +28,13 @@ operation_ptr start(const call_context& on, const kv::acknowledge&, completion<k
 
 operation_ptr start(const call_context& on, const kv::get_cluster&,
                     completion<kv::cluster_status> done);
-operation_ptr start(const call_context& on, const kv::add_member&, completion<kv::member> done);
-operation_ptr start(const call_context& on, const kv::remove_member&, completion<kv::done> done);
-operation_ptr start(const call_context& on, const kv::promote_member&, completion<kv::done> done);
 operation_ptr start(const call_context& on, const kv::move_leader&, completion<kv::done> done);
 
 /// Reads one page for `client::for_each`. The response is passed on as it came.
 struct read_page {
-  using result = std::pair<call_status, pb::RangeResponse>;
+  using result = std::pair<call_status, wire::range_response>;
 
-  pb::RangeRequest request;
+  wire::range_request request;
 };
 
 operation_ptr start(const call_context& on, const read_page&, completion<read_page::result> done);

@@ -1,7 +1,7 @@
 #include "actors/client/api/update_feed.hpp"
 
 #include "actors/client/api/errors.hpp"
-#include "actors/client/api/proto_mapping.hpp"
+#include "actors/client/dial/token_errors.hpp"
 #include "actors/client/recipes/cluster_observer.hpp"
 #include "actors/client/recipes/range_copy.hpp"
 #include "actors/client/recipes/range_pager.hpp"
@@ -26,7 +26,8 @@ class buffered_feed : public update_feed {
 public:
   buffered_feed(const call_context& on, feed_handlers<Update> handlers)
       : on{on}, handlers_{std::move(handlers)} {
-    start_timer_ = on.start_timer(on.timeout, [this] { end(start_error); });
+    start_timer_ =
+      on.start_timer(handlers_.start_timeout.value_or(on.timeout), [this] { end(start_error); });
   }
 
   void acknowledge() override {
@@ -107,25 +108,23 @@ public:
   using buffered_feed::buffered_feed;
 
   void watch(const kv::watch& request) {
-    pb::WatchCreateRequest create;
-    create.set_key(request.keys.key);
-    create.set_range_end(request.keys.range_end);
-    create.set_start_revision(request.start_revision);
-    create.set_prev_kv(request.with_previous);
-    create.set_progress_notify(true);
-    create.set_fragment(true);
+    wire::watch_request create{.keys = request.keys,
+                               .start_revision = request.start_revision,
+                               .progress_notify = true,
+                               .with_previous = request.with_previous,
+                               .fragment = true};
     watch_ =
       start_watch(on.to, std::move(create),
-                  {.on_response = [this](pb::WatchResponse&& response) { add(response); },
+                  {.on_response = [this](wire::watch_response&& response) { add(response); },
                    .on_end =
-                     [this](const call_status& status, const pb::WatchResponse& canceled) {
+                     [this](const call_status& status, const wire::watch_response& canceled) {
                        const auto reason = status.ok() ? error_of(canceled) : read_error_of(status);
                        stop_watch();
                        on_watch_ended(reason, is_relay_reset(status)
                                                 || reason.code() == kv::error_code::compacted);
                      },
                    .on_created =
-                     [this](const pb::ResponseHeader&) {
+                     [this](const wire::response_header&) {
                        mark_started();
                        if (std::exchange(was_interrupted_, false))
                          on_resumed(watch_->next_revision() - 1);
@@ -186,13 +185,11 @@ protected:
 private:
   static constexpr std::size_t max_pending_bytes = std::size_t{1} << 20;
 
-  void add(pb::WatchResponse& response) {
-    kv::changes update{.revision = watch_->next_revision() - 1};
-    for (auto& event : *response.mutable_events()) {
-      pending_bytes_ += sizeof(kv::event) + event.ByteSizeLong();
-      update.events.push_back(event_of(event));
-    }
-    publish(std::move(update));
+  void add(wire::watch_response& response) {
+    for (const auto& event : response.events)
+      pending_bytes_ += sizeof(event) + event.current.key.size() + event.current.value.size()
+                        + (event.previous ? event.previous->value.size() : 0);
+    publish({.events = std::move(response.events), .revision = watch_->next_revision() - 1});
   }
 
   void control_flow() {
@@ -232,7 +229,7 @@ public:
 private:
   void read_state() {
     stop_watch();
-    pager_.emplace(to_proto(kv::range{request_.keys}));
+    pager_.emplace(kv::range{request_.keys});
     state_ = {.reset = true};
     state_bytes_ = 0;
     witness_.reset();
@@ -241,7 +238,7 @@ private:
 
   void read_page() {
     step_ = on.to.call(pager_->request(), on.options(),
-                       [this](const call_status& status, pb::RangeResponse&& page) {
+                       [this](const call_status& status, wire::range_response&& page) {
                          if (status.ok())
                            add_page(page);
                          else
@@ -249,16 +246,16 @@ private:
                        });
   }
 
-  void add_page(pb::RangeResponse& page) {
-    if (std::exchange(cluster_, page.header().cluster_id()) != page.header().cluster_id()
+  void add_page(wire::range_response& page) {
+    if (std::exchange(cluster_, page.header.cluster) != page.header.cluster
         && pager_->revision() > 0)
       return read_state();
     pager_->advance(page);
     if (!request_.apply || pager_->done())
       mark_started();
-    for (auto& pair : *page.mutable_kvs()) {
-      state_bytes_ += range_copy::footprint(pair.key().size() + pair.value().size());
-      state_.events.push_back({.current = entry_of(pair)});
+    for (auto& pair : page.entries) {
+      state_bytes_ += range_copy::footprint(pair.key.size() + pair.value.size());
+      state_.events.push_back({.current = std::move(pair)});
     }
     if (request_.apply && state_bytes_ > request_.max_bytes)
       return end_as_too_large();
@@ -293,17 +290,16 @@ private:
   void on_resumed(std::int64_t revision) override {
     hold_events(true);
     const auto keys = witness_ ? kv::key_range{witness_->current.key} : request_.keys;
-    step_ =
-      call_with_retries(on.to, to_proto(kv::range{.keys = keys, .limit = 1, .revision = revision}),
-                        [this](const call_status& status, pb::RangeResponse response) {
-                          const auto found = get_result_of(response).found;
-                          const bool matches =
-                            witness_ && !witness_->deleted ? found == witness_->current : !found;
-                          if (status.ok() && matches && response.header().cluster_id() == cluster_)
-                            hold_events(false);
-                          else
-                            read_state();
-                        });
+    step_ = call_with_retries(
+      on.to, wire::range_request{{.keys = keys, .limit = 1, .revision = revision}},
+      [this](const call_status& status, wire::range_response response) {
+        const auto found = wire::result_of(kv::get{}, response).found;
+        const bool matches = witness_ && !witness_->deleted ? found == witness_->current : !found;
+        if (status.ok() && matches && response.header.cluster == cluster_)
+          hold_events(false);
+        else
+          read_state();
+      });
   }
 
   void on_read_failed(const call_status& status) {
@@ -338,7 +334,59 @@ private:
   operation_ptr step_;
 };
 
+class snapshot_feed : public buffered_feed<kv::snapshot_part> {
+public:
+  snapshot_feed(const call_context& on, feed_handlers<kv::snapshot_part> handlers)
+      : buffered_feed{on, std::move(handlers)} {
+    open();
+  }
+
+private:
+  static constexpr std::size_t max_pending_bytes = std::size_t{1} << 20;
+
+  void open() {
+    stream_ = on.to.open(rpc_method::maintenance_snapshot, {},
+                         {.on_message = [this](const blob& bytes) { add(bytes); },
+                          .on_end = [this](const call_status& status) { on_end(status); }});
+    stream_->write({});
+    stream_->close_writes();
+  }
+
+  void add(const blob& response) {
+    std::string bytes;
+    if (!wire::decode(response.view(), wire::message(wire::from{3}, bytes)))
+      return on_end(connection::malformed_response());
+    mark_started();
+    if ((pending ? *pending : pending.emplace()).bytes.append(bytes).size() >= max_pending_bytes)
+      stream_->pause();
+    flush();
+  }
+
+  void on_delivered() override {
+    if (stream_)
+      stream_->resume();
+  }
+
+  void on_end(const call_status& status) {
+    stream_.reset();
+    if (status.token_expired && !has_started() && token_retries_++ < dial::max_token_retries)
+      return open();
+    if (!status.ok() || !has_started())
+      return end(read_error_of(status.ok() ? connection::malformed_response() : status));
+    (pending ? *pending : pending.emplace()).is_last = true;
+    end(kv::error{kv::error_code::canceled, "the snapshot is complete"});
+  }
+
+  connection_stream_ptr stream_;
+  int token_retries_ = 0;
+};
+
 } // namespace
+
+feed_ptr start_feed(const call_context& on, const kv::snapshot& /*request*/,
+                    feed_handlers<kv::snapshot_part> handlers) {
+  return std::make_unique<snapshot_feed>(on, std::move(handlers));
+}
 
 feed_ptr start_feed(const call_context& on, const kv::watch& request,
                     feed_handlers<kv::changes> handlers) {
@@ -369,8 +417,8 @@ feed_ptr start_feed(const call_context& on, const kv::observe_election& request,
   auto feed = std::make_unique<state_feed<kv::election_status>>(on, std::move(handlers));
   feed->observer = observe_queue(
     on.to, request.name,
-    [&feed = *feed](pb::RangeResponse first) {
-      feed.publish({.leader = get_result_of(first).found});
+    [&feed = *feed](wire::range_response first) {
+      feed.publish({.leader = wire::result_of(kv::get{}, first).found});
     },
     feed->end_handler());
   return feed;
@@ -381,8 +429,7 @@ feed_ptr start_feed(const call_context& on, const kv::observe_cluster& request,
   auto feed = std::make_unique<state_feed<kv::cluster_status>>(on, std::move(handlers));
   feed->observer = observe_cluster(
     on.to, std::max(bounded(request.poll_interval), 10ms),
-    [&feed = *feed](const cluster_view& view) { feed.publish(cluster_status_of(view)); },
-    feed->end_handler());
+    [&feed = *feed](const kv::cluster_status& view) { feed.publish(view); }, feed->end_handler());
   return feed;
 }
 

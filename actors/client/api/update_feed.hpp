@@ -4,6 +4,7 @@
 
 #include <functional>
 #include <memory>
+#include <troupe/admin.hpp>
 #include <troupe/coordination.hpp>
 #include <troupe/kv.hpp>
 
@@ -17,6 +18,8 @@ struct feed_handlers {
   std::function<void(Update&&)> on_update;
   /// The last callback, and the only one that may destroy the feed.
   std::function<void(const kv::error&)> on_end;
+  /// Replaces the client's timeout until the subscription is established.
+  std::optional<std::chrono::milliseconds> start_timeout = {};
 };
 
 /// The source of a subscription. While an update is not acknowledged, it merges further ones:
@@ -55,5 +58,7 @@ feed_ptr start_feed(const call_context& on, const kv::observe_election& request,
                     feed_handlers<kv::election_status> handlers);
 feed_ptr start_feed(const call_context& on, const kv::observe_cluster& request,
                     feed_handlers<kv::cluster_status> handlers);
+feed_ptr start_feed(const call_context& on, const kv::snapshot& request,
+                    feed_handlers<kv::snapshot_part> handlers);
 
 } // namespace troupe::clients

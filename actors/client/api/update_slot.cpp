@@ -1,4 +1,5 @@
-#include "actors/client/api/client_runtime.hpp"
+#include "actors/client/api/running_call.hpp"
+#include "actors/runtime/callbacks/callback_queue.hpp"
 
 #include <condition_variable>
 #include <mutex>
@@ -10,80 +11,173 @@ namespace troupe {
 
 namespace clients {
 
-/// Hands the updates of a subscription from the event loop to a waiting thread, one at a time.
+/// Hands the updates of a subscription from the event loop to a reader, one at a time. Thread-safe.
+template <class Update>
+class update_mailbox {
+public:
+  explicit update_mailbox(const std::shared_ptr<client_runtime>& runtime)
+      : id{runtime->new_id()}, runtime_{runtime} {}
+
+  void put(Update update) {
+    change([&] { update_ = std::move(update); });
+  }
+
+  /// An update that has arrived stays readable, unless `discards`.
+  void end(const kv::error& reason, bool discards = false) {
+    change([&] { end_ = reason; });
+    if (discards) {
+      const std::scoped_lock lock{mutex_};
+      update_.reset();
+      end_ = reason;
+    }
+    started.set();
+  }
+
+  /// Returns why the subscription has ended, if it has and was never established.
+  std::optional<kv::error> failure_to_start() {
+    const std::scoped_lock lock{mutex_};
+    return is_established_ ? std::nullopt : end_;
+  }
+
+  void establish() {
+    change([&] { is_established_ = true; });
+    started.set();
+  }
+
+  /// Returns no update after `timeout`.
+  kv::expected<std::optional<Update>> take(std::chrono::milliseconds timeout,
+                                           const std::stop_token& stop = {}) {
+    std::unique_lock lock{mutex_};
+    if (timeout.count() > 0)
+      changed_.wait_for(lock, stop, bounded(timeout), [this] { return is_readable(); });
+    if (stop.stop_requested())
+      return std::unexpected{canceled_call()};
+    if (!update_ && end_)
+      return std::unexpected{*end_};
+    auto result = std::exchange(update_, std::nullopt);
+    lock.unlock();
+    if (const auto runtime = runtime_.lock(); runtime && result)
+      runtime->acknowledge(id);
+    if (result)
+      result->subscription = {id.value};
+    return result;
+  }
+
+  /// Calls `wake` once `take` has an update or an error, or when a later call replaces it. It must
+  /// not block.
+  void when_readable(std::function<void()> wake) {
+    const std::scoped_lock lock{mutex_};
+    if (!is_readable())
+      std::swap(wake, wake_);
+    if (wake)
+      wake();
+  }
+
+  const operation_id id;
+  /// Set when the subscription is established or has ended.
+  completion_signal started;
+
+private:
+  bool is_readable() const {
+    return update_ || end_;
+  }
+
+  void change(auto apply) {
+    const std::scoped_lock lock{mutex_};
+    if (end_)
+      return;
+    apply();
+    changed_.notify_all();
+    if (wake_ && is_readable())
+      std::exchange(wake_, nullptr)();
+  }
+
+  const std::weak_ptr<client_runtime> runtime_;
+  std::mutex mutex_;
+  std::condition_variable_any changed_;
+  bool is_established_ = false;
+  std::optional<Update> update_;
+  std::optional<kv::error> end_;
+  std::function<void()> wake_;
+};
+
+/// Reads a mailbox for the callbacks of `client::subscribe`.
+template <class Update>
+class update_callbacks final : public callback_queue {
+public:
+  void schedule() {
+    mailbox->when_readable([this, weak = weak_from_this()] {
+      if (const auto self = weak.lock())
+        post([this] { deliver(); });
+    });
+  }
+
+  std::shared_ptr<update_mailbox<Update>> mailbox;
+  std::function<void(const Update&)> on_update;
+  std::function<void(const kv::error&)> on_end;
+  std::function<void()> unsubscribe;
+
+private:
+  void deliver() {
+    const auto next = mailbox->take({});
+    if (!next)
+      return finish(next.error());
+    if (*next)
+      on_update(**next);
+    schedule();
+  }
+
+  void finish(const kv::error& reason) {
+    close();
+    unsubscribe();
+    if (on_end)
+      on_end(reason);
+  }
+
+  void on_exception(const std::string& text) override {
+    finish(kv::error{kv::error_code::canceled, "the callback threw an exception: " + text});
+  }
+
+  void on_closed() override {
+    on_update = nullptr;
+    on_end = nullptr;
+    unsubscribe = nullptr;
+  }
+};
+
+/// The state behind a `kv::subscription`.
 template <class Update>
 class update_slot {
 public:
   template <class Request>
-  update_slot(std::shared_ptr<client_runtime> runtime, const Request& request)
-      : runtime_{std::move(runtime)}, id_{runtime_->new_id()} {
-    runtime_->subscribe(
-      id_, request,
-      {.on_started = [state = state_] { state->change([&] { state->started = true; }); },
-       .on_update =
-         [state = state_](Update&& update) {
-           state->change([&] {
-             if (!state->end)
-               state->update = std::move(update);
-           });
-         },
-       .on_end = [state = state_](
-                   const kv::error& reason) { state->change([&] { state->end = reason; }); }});
-    std::unique_lock lock{state_->mutex};
-    state_->changed.wait(lock, [&] { return state_->started || state_->end; });
-    if (!state_->started)
-      throw kv::error{*state_->end};
+  update_slot(std::shared_ptr<client_runtime> client, const Request& request,
+              client_runtime::own_timeout timeout = {})
+      : runtime{std::move(client)}, mailbox{std::make_shared<update_mailbox<Update>>(runtime)} {
+    runtime->subscribe(
+      mailbox->id, request,
+      {.on_started = [to = mailbox] { to->establish(); },
+       .on_update = [to = mailbox](Update&& update) { to->put(std::move(update)); },
+       .on_end = [to = mailbox](const kv::error& reason) { to->end(reason); }},
+      timeout);
   }
 
   ~update_slot() {
-    runtime_->cancel(id_);
+    if (callbacks)
+      callbacks->close();
+    runtime->cancel(mailbox->id);
   }
 
   update_slot(const update_slot&) = delete;
   update_slot& operator=(const update_slot&) = delete;
 
-  std::optional<Update> next(std::chrono::milliseconds timeout) {
-    std::unique_lock lock{state_->mutex};
-    if (!state_->changed.wait_for(lock, bounded(timeout),
-                                  [&] { return state_->update || state_->end; }))
-      return std::nullopt;
-    if (!state_->update)
-      throw kv::error{*state_->end};
-    auto result = std::exchange(state_->update, std::nullopt);
-    lock.unlock();
-    runtime_->acknowledge(id_);
-    result->subscription = {id_.value};
-    return result;
-  }
-
   void cancel() {
-    runtime_->cancel(id_);
-    state_->change([&] {
-      state_->update.reset();
-      state_->end = kv::error{kv::error_code::canceled, "the subscription was canceled"};
-    });
+    runtime->cancel(mailbox->id);
+    mailbox->end(kv::error{kv::error_code::canceled, "the subscription was canceled"}, true);
   }
 
-private:
-  /// Shared with the callbacks, which may outlive the slot.
-  struct shared_state {
-    template <class Function>
-    void change(Function apply) {
-      const std::scoped_lock lock{mutex};
-      apply();
-      changed.notify_all();
-    }
-
-    std::mutex mutex;
-    std::condition_variable changed;
-    bool started = false;
-    std::optional<Update> update;
-    std::optional<kv::error> end;
-  };
-
-  std::shared_ptr<client_runtime> runtime_;
-  operation_id id_;
-  std::shared_ptr<shared_state> state_ = std::make_shared<shared_state>();
+  const std::shared_ptr<client_runtime> runtime;
+  const std::shared_ptr<update_mailbox<Update>> mailbox;
+  std::shared_ptr<callback_queue> callbacks;
 };
 
 } // namespace clients
@@ -95,13 +189,39 @@ subscription<Update>::subscription(std::shared_ptr<clients::update_slot<Update>>
     : slot_{std::move(slot)} {}
 
 template <class Update>
-Update subscription<Update>::next() {
-  return clients::checked(slot_)->next(forever).value();
+std::optional<Update> subscription<Update>::next(std::chrono::milliseconds timeout,
+                                                 const std::stop_token& stop) {
+  auto update = clients::checked(slot_)->mailbox->take(timeout, stop);
+  if (!update)
+    throw error{update.error()};
+  return *std::move(update);
 }
 
 template <class Update>
-std::optional<Update> subscription<Update>::next(std::chrono::milliseconds timeout) {
-  return clients::checked(slot_)->next(timeout);
+future<Update> subscription<Update>::async_next(const std::stop_token& stop) {
+  struct wait : clients::completion_signal {
+    std::stop_source canceled;
+  };
+
+  if (stop.stop_requested())
+    return clients::canceled_future<Update>();
+  const auto ready = std::make_shared<wait>();
+  clients::checked(slot_)->mailbox->when_readable([ready] { ready->set(); });
+  return clients::make_future<Update>(
+    ready, stop,
+    [ready] {
+      ready->canceled.request_stop();
+      ready->set();
+    },
+    [ready, slot = slot_] {
+      return slot->mailbox->take({}, ready->canceled.get_token())
+        .and_then([](std::optional<Update> update) -> expected<Update> {
+          if (update)
+            return *std::move(update);
+          return std::unexpected{
+            error{error_code::invalid_argument, "the subscription has another reader"}};
+        });
+    });
 }
 
 template <class Update>
@@ -112,27 +232,71 @@ void subscription<Update>::cancel() {
 template class subscription<changes>;
 template class subscription<election_status>;
 template class subscription<cluster_status>;
+template class subscription<snapshot_part>;
 
 } // namespace kv
 
 template <class Request>
-kv::subscription<typename Request::update> client::subscribe(const Request& request) const {
-  using update = typename Request::update;
-  return kv::subscription<update>{
-    std::make_shared<clients::update_slot<update>>(clients::checked(runtime_), request)};
+kv::future<kv::subscription<typename Request::update>>
+client::start_subscription(const Request& request, const kv::call_options& options) const {
+  using result = kv::subscription<typename Request::update>;
+  if (options.stop.stop_requested())
+    return clients::canceled_future<result>();
+  const auto slot = std::make_shared<clients::update_slot<typename Request::update>>(
+    clients::checked(runtime_), request, options.timeout);
+  return clients::make_future<result>(
+    {slot->mailbox, &slot->mailbox->started}, options.stop,
+    [weak = std::weak_ptr{slot}] {
+      if (const auto pending = weak.lock())
+        pending->cancel();
+    },
+    [slot = slot] mutable -> kv::expected<result> {
+      if (auto failure = slot->mailbox->failure_to_start())
+        return std::unexpected{*std::move(failure)};
+      return result{std::move(slot)};
+    });
 }
 
-template kv::subscription<kv::changes> client::subscribe(const kv::watch&) const;
-template kv::subscription<kv::changes> client::subscribe(const kv::follow&) const;
-template kv::subscription<kv::election_status> client::subscribe(const kv::observe_election&) const;
-template kv::subscription<kv::cluster_status> client::subscribe(const kv::observe_cluster&) const;
-
-kv::subscription<kv::changes> client::watch(kv::key_range keys, std::int64_t start_revision) const {
-  return subscribe(kv::watch{std::move(keys), start_revision});
+template <class Request>
+kv::subscription<typename Request::update>
+client::subscribe(const Request& request,
+                  std::function<void(const typename Request::update&)> on_update,
+                  std::function<void(const kv::error&)> on_end) const {
+  using update = Request::update;
+  if (!on_update)
+    throw kv::error{kv::error_code::invalid_argument, "a subscription needs an on_update callback"};
+  auto slot = std::make_shared<clients::update_slot<update>>(clients::checked(runtime_), request);
+  const auto callbacks = std::make_shared<clients::update_callbacks<update>>();
+  callbacks->mailbox = slot->mailbox;
+  callbacks->on_update = std::move(on_update);
+  callbacks->on_end = std::move(on_end);
+  callbacks->unsubscribe = [runtime = runtime_, id = slot->mailbox->id] { runtime->cancel(id); };
+  slot->callbacks = callbacks;
+  callbacks->schedule();
+  return kv::subscription<update>{std::move(slot)};
 }
 
-kv::subscription<kv::changes> client::follow(kv::key_range keys) const {
-  return subscribe(kv::follow{std::move(keys)});
+#define TROUPE_INSTANTIATE(name)                                                                   \
+  template kv::future<kv::subscription<kv::name::update>> client::start_subscription(              \
+    const kv::name&, const kv::call_options&) const;                                               \
+  template kv::subscription<kv::name::update> client::subscribe(                                   \
+    const kv::name&, std::function<void(const kv::name::update&)>,                                 \
+    std::function<void(const kv::error&)>) const
+TROUPE_INSTANTIATE(watch);
+TROUPE_INSTANTIATE(follow);
+TROUPE_INSTANTIATE(observe_election);
+TROUPE_INSTANTIATE(observe_cluster);
+TROUPE_INSTANTIATE(snapshot);
+#undef TROUPE_INSTANTIATE
+
+kv::subscription<kv::changes> client::watch(kv::key_range keys, std::int64_t start_revision,
+                                            const kv::call_options& options) const {
+  return call(kv::watch{std::move(keys), start_revision}, options);
+}
+
+kv::subscription<kv::changes> client::follow(kv::key_range keys,
+                                             const kv::call_options& options) const {
+  return call(kv::follow{std::move(keys)}, options);
 }
 
 } // namespace troupe

@@ -1,7 +1,6 @@
 #include "actors/client/api/work_queue.hpp"
 
 #include "actors/client/api/errors.hpp"
-#include "actors/client/api/proto_mapping.hpp"
 #include "actors/client/recipes/read_then_watch.hpp"
 
 #include <set>
@@ -23,13 +22,14 @@ private:
   static constexpr std::size_t id_digits = 20;
 
   void allocate_id() {
-    call_ = to_.call(to_proto(kv::put{"__" + request_.name + "/sequence"}), options_,
-                     [this](const call_status& status, const pb::PutResponse& response) {
-                       if (status.ok())
-                         append(response.header().revision());
-                       else
-                         std::exchange(done_, {})(read_error_of(status));
-                     });
+    call_ = to_.call_as<wire::put_response>(
+      rpc_method::kv_put, kv::put{"__" + request_.name + "/sequence"}, options_,
+      [this](const call_status& status, const wire::put_response& response) {
+        if (status.ok())
+          append(response.header.revision);
+        else
+          std::exchange(done_, {})(read_error_of(status));
+      });
   }
 
   void append(std::int64_t revision) {
@@ -37,19 +37,19 @@ private:
     const auto key = request_.name + "/" + std::string(id_digits - id.size(), '0') + id;
     const auto create =
       kv::txn{}.when(kv::missing(key)).then(kv::put{key, request_.value}).otherwise(kv::get{key});
-    call_ = to_.call(to_proto(create), options_,
-                     [=, this](const call_status& status, const pb::TxnResponse& response) {
-                       // A proxy can make the client repeat a request that was applied.
-                       const auto* found = pair_at(response, 0);
-                       if (!status.ok())
-                         std::exchange(done_, {})(error_of(status));
-                       else if (response.succeeded()
-                                || (found && found->create_revision() > revision
-                                    && found->value() == request_.value))
-                         std::exchange(done_, {})(kv::enqueued{key});
-                       else // An item that was copied from another cluster has this id.
-                         allocate_id();
-                     });
+    call_ = to_.call(
+      wire::request_of(create), options_,
+      [=, this](const call_status& status, const wire::txn_response& response) {
+        // A proxy can make the client repeat a request that was applied.
+        const auto* found = pair_at(response, 0);
+        if (!status.ok())
+          std::exchange(done_, {})(error_of(status));
+        else if (response.succeeded
+                 || (found && found->create_revision > revision && found->value == request_.value))
+          std::exchange(done_, {})(kv::enqueued{key});
+        else // An item that was copied from another cluster has this id.
+          allocate_id();
+      });
   }
 
   connection& to_;
@@ -76,23 +76,23 @@ private:
     for (const auto& ids :
          {kv::between(items_.key, timestamps), kv::between(timestamps, items_.range_end)})
       txn.then(kv::range{.keys = ids, .limit = head_items_, .keys_only = true});
-    call(to_proto(txn), [this](const pb::TxnResponse& response) { choose(response); });
+    call(wire::request_of(txn), [this](const wire::txn_response& response) { choose(response); });
   }
 
-  void choose(const pb::TxnResponse& response) {
+  void choose(const wire::txn_response& response) {
     std::set<std::string> taken;
-    for (const auto& claim : range_at(response, 0).kvs())
-      if (claim.lease() != lease_.value) // A delayed attempt of this waiter may have succeeded.
-        taken.insert(claim.key());
-    const mvccpb::KeyValue* oldest = nullptr;
+    for (const auto& claim : range_at(response, 0).entries)
+      if (claim.lease != lease_) // A delayed attempt of this waiter may have succeeded.
+        taken.insert(claim.key);
+    const kv::entry* oldest = nullptr;
     for (const int index : {1, 2}) {
       const auto& head = range_at(response, index);
       const auto unclaimed = std::ranges::find_if(
-        head.kvs(), [&](const auto& item) { return !taken.contains(claim_key(item)); });
-      if (unclaimed != head.kvs().end()) {
-        if (!oldest || unclaimed->mod_revision() < oldest->mod_revision())
+        head.entries, [&](const auto& item) { return !taken.contains(claim_key(item)); });
+      if (unclaimed != head.entries.end()) {
+        if (!oldest || unclaimed->mod_revision < oldest->mod_revision)
           oldest = &*unclaimed;
-      } else if (head.more()) {
+      } else if (head.more) {
         head_items_ += std::ssize(taken);
         return read();
       }
@@ -101,34 +101,34 @@ private:
       return try_claim(*oldest);
     if (finish_if_overdue("the queue has no unclaimed item"))
       return;
-    read_after(puts_of(items_.key, items_.range_end), response.header().revision());
-    read_after(deletions_of(claims_.key, claims_.range_end), response.header().revision());
+    read_after(puts_of(items_), response.header.revision);
+    read_after(deletions_of(claims_), response.header.revision);
   }
 
   /// Safe to repeat: the claim's lease shows which worker has won.
-  void try_claim(const mvccpb::KeyValue& candidate) {
+  void try_claim(const kv::entry& candidate) {
     const auto key = claim_key(candidate);
     const auto txn = kv::txn{}
-                       .when(kv::exists(candidate.key()), kv::missing(key))
-                       .then(kv::put{key, {}, lease_}, kv::get{key}, kv::get{candidate.key()})
-                       .otherwise(kv::get{key}, kv::get{candidate.key()});
-    call(to_proto(txn), [this](const pb::TxnResponse& response) {
-      const auto* claim = pair_at(response, response.responses_size() - 2);
-      const auto* item = pair_at(response, response.responses_size() - 1);
-      if (!item || !claim || claim->lease() != lease_.value)
+                       .when(kv::exists(candidate.key), kv::missing(key))
+                       .then(kv::put{key, {}, lease_}, kv::get{key}, kv::get{candidate.key})
+                       .otherwise(kv::get{key}, kv::get{candidate.key});
+    call(wire::request_of(txn), [this](const wire::txn_response& response) {
+      const auto* claim = pair_at(response, std::ssize(response.responses) - 2);
+      const auto* item = pair_at(response, std::ssize(response.responses) - 1);
+      if (!item || !claim || claim->lease != lease_)
         return read();
-      claim_ = {claim->key(), claim->create_revision(), response.header().revision()};
+      claim_ = {claim->key, claim->create_revision, response.header.revision};
       item_ = *item;
       finish({});
     });
   }
 
-  std::string claim_key(const mvccpb::KeyValue& item) const {
-    return std::string{item.key()}.replace(0, items_.key.size(), claims_.key);
+  std::string claim_key(const kv::entry& item) const {
+    return std::string{item.key}.replace(0, items_.key.size(), claims_.key);
   }
 
   void report_end(const call_status& status) override {
-    std::exchange(done_, {})(status, std::exchange(claim_, {}), entry_of(item_));
+    std::exchange(done_, {})(status, std::exchange(claim_, {}), std::exchange(item_, {}));
   }
 
   kv::key_range items_;
@@ -136,7 +136,7 @@ private:
   lease_id lease_;
   std::int64_t head_items_ = 16;
   queue_entry claim_;
-  mvccpb::KeyValue item_;
+  kv::entry item_;
   claim_handler done_;
 };
 

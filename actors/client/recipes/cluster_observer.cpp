@@ -15,24 +15,24 @@ constexpr std::chrono::seconds other_endpoints_timeout{1};
 /// Asks all endpoints for their status at once, so that a silent one does not delay the others.
 class endpoint_search final : public operation {
 public:
-  using predicate = bool (*)(const pb::StatusResponse&);
+  using predicate = bool (*)(const wire::status_response&);
   /// Receives the first endpoint that matches. Without one the status is `failed_precondition`, or
   /// an endpoint's failure if none has responded.
   using handler =
-    std::function<void(const call_status&, std::size_t endpoint, const pb::StatusResponse&)>;
+    std::function<void(const call_status&, std::size_t endpoint, const wire::status_response&)>;
 
   endpoint_search(connection& to, time_point deadline, predicate matches, handler done)
       : pending_{to.endpoint_count()}, done_{std::move(done)} {
     for (std::size_t i = 0; i < to.endpoint_count(); ++i)
-      calls_.push_back(
-        to.call(pb::StatusRequest{}, {.deadline = deadline, .endpoint = i},
-                [this, i, matches](const call_status& status, const pb::StatusResponse& response) {
-                  responded_ = responded_ || status.ok();
-                  if (status.ok() && matches(response))
-                    finish(status, i, response);
-                  else if (--pending_ == 0)
-                    finish(responded_ ? not_leader() : status, i, {});
-                }));
+      calls_.push_back(to.call(
+        wire::status_request{}, {.deadline = deadline, .endpoint = i},
+        [this, i, matches](const call_status& status, const wire::status_response& response) {
+          responded_ = responded_ || status.ok();
+          if (status.ok() && matches(response))
+            finish(status, i, response);
+          else if (--pending_ == 0)
+            finish(responded_ ? not_leader() : status, i, {});
+        }));
   }
 
 private:
@@ -42,7 +42,8 @@ private:
             .not_executed = true};
   }
 
-  void finish(const call_status& status, std::size_t endpoint, const pb::StatusResponse& response) {
+  void finish(const call_status& status, std::size_t endpoint,
+              const wire::status_response& response) {
     calls_.clear();
     std::exchange(done_, {})(status, endpoint, response);
   }
@@ -55,15 +56,15 @@ private:
 
 class cluster_read final : public operation {
 public:
-  using handler = std::function<void(const call_status&, const cluster_view&)>;
+  using handler = std::function<void(const call_status&, const kv::cluster_status&)>;
 
   cluster_read(connection& to, time_point deadline, handler done)
       : to_{to}, deadline_{deadline}, done_{std::move(done)} {
-    step_ = to.call(pb::StatusRequest{}, {.deadline = deadline},
-                    [this](const call_status& status, const pb::StatusResponse& response) {
+    step_ = to.call(wire::status_request{}, {.deadline = deadline},
+                    [this](const call_status& status, const wire::status_response& response) {
                       if (!status.ok())
                         std::exchange(done_, {})(status, {});
-                      else if (response.leader() == 0 && to_.endpoint_count() > 1)
+                      else if (response.leader == 0 && to_.endpoint_count() > 1)
                         ask_other_endpoints(response);
                       else
                         read_members(response);
@@ -71,28 +72,28 @@ public:
   }
 
 private:
-  void ask_other_endpoints(const pb::StatusResponse& leaderless) {
+  void ask_other_endpoints(const wire::status_response& leaderless) {
     const auto now = to_.loop().now();
     const auto timeout =
       std::min<std::chrono::nanoseconds>(other_endpoints_timeout, (deadline_ - now) / 2);
     step_ = std::make_unique<endpoint_search>(
-      to_, now + timeout, [](const pb::StatusResponse& one) { return one.leader() != 0; },
-      [this, leaderless](const call_status& status, std::size_t, const pb::StatusResponse& found) {
+      to_, now + timeout, [](const wire::status_response& one) { return one.leader != 0; },
+      [this, leaderless](const call_status& status, std::size_t,
+                         const wire::status_response& found) {
         read_members(status.ok() ? found : leaderless);
       });
   }
 
-  void read_members(const pb::StatusResponse& member) {
-    pb::MemberListRequest request;
-    request.set_linearizable(member.leader() != 0);
-    step_ =
-      to_.call(request, {.deadline = deadline_},
-               [this, view = cluster_view{.leader = member.leader(), .term = member.raftterm()}](
-                 const call_status& status, const pb::MemberListResponse& response) mutable {
-                 view.members.assign(response.members().begin(), response.members().end());
-                 std::ranges::sort(view.members, {}, &pb::Member::id);
-                 std::exchange(done_, {})(status, status.ok() ? view : cluster_view{});
-               });
+  void read_members(const wire::status_response& member) {
+    using response = std::tuple<wire::response_header, std::vector<kv::member>>;
+    step_ = to_.call_as<response>(
+      rpc_method::cluster_member_list, wire::message(member.leader != 0), {.deadline = deadline_},
+      [this, view = kv::cluster_status{.leader = {member.leader}, .term = member.term}](
+        const call_status& status, response&& list) mutable {
+        view.members = std::get<1>(std::move(list));
+        std::ranges::sort(view.members, {}, &kv::member::id);
+        std::exchange(done_, {})(status, status.ok() ? view : kv::cluster_status{});
+      });
   }
 
   connection& to_;
@@ -101,15 +102,13 @@ private:
   operation_ptr step_;
 };
 
-bool same_view(const cluster_view& a, const cluster_view& b) {
-  const auto bytes = [](const pb::Member& member) { return member.SerializeAsString(); };
-  return a.leader == b.leader && a.term == b.term
-         && std::ranges::equal(a.members, b.members, {}, bytes, bytes);
+bool same_view(const kv::cluster_status& a, const kv::cluster_status& b) {
+  return a.leader == b.leader && a.term == b.term && a.members == b.members;
 }
 
 class cluster_poller final : public operation {
 public:
-  using handler = std::function<void(const cluster_view&)>;
+  using handler = std::function<void(const kv::cluster_status&)>;
 
   cluster_poller(connection& to, std::chrono::nanoseconds interval, handler on_change,
                  std::function<void(const call_status&)> on_end)
@@ -122,7 +121,7 @@ public:
 private:
   void poll() {
     step_ = read_cluster(to_, to_.loop().now() + poll_timeout,
-                         [this](const call_status& status, const cluster_view& view) {
+                         [this](const call_status& status, const kv::cluster_status& view) {
                            if (!status.ok() && !is_retryable(status)) {
                              std::exchange(on_end_, {})(status);
                              return;
@@ -134,9 +133,9 @@ private:
                          });
   }
 
-  void report(cluster_view view) {
+  void report(kv::cluster_status view) {
     // A member without a leader may have an old term and an old list of members.
-    if (last_ && view.leader == 0) {
+    if (last_ && view.leader == member_id{}) {
       view.members = last_->members;
       view.term = std::max(view.term, last_->term);
     }
@@ -152,7 +151,7 @@ private:
   /// Shared, so that the handler outlives an observer that it destroys.
   std::shared_ptr<const handler> on_change_;
   std::function<void(const call_status&)> on_end_;
-  std::optional<cluster_view> last_;
+  std::optional<kv::cluster_status> last_;
   /// A read, or the timer for the next one.
   operation_ptr step_;
 };
@@ -162,8 +161,8 @@ public:
   leader_transfer(connection& to, std::uint64_t target, time_point deadline,
                   std::function<void(const call_status&)> done)
       : done_{std::move(done)} {
-    const auto is_leader = [](const pb::StatusResponse& one) {
-      return one.leader() != 0 && one.leader() == one.header().member_id();
+    const auto is_leader = [](const wire::status_response& one) {
+      return one.leader != 0 && one.leader == one.header.member;
     };
     step_ = std::make_unique<endpoint_search>(
       to, deadline, is_leader,
@@ -172,10 +171,9 @@ public:
           std::exchange(done_, {})(found);
           return;
         }
-        pb::MoveLeaderRequest request;
-        request.set_targetid(target);
-        step_ = to.call(
-          request, {.deadline = deadline, .endpoint = endpoint},
+        step_ = to.call_as<std::tuple<>>(
+          rpc_method::maintenance_move_leader, wire::message(target),
+          {.deadline = deadline, .endpoint = endpoint},
           [this](const call_status& status, const auto&) { std::exchange(done_, {})(status); });
       });
   }

@@ -4,25 +4,18 @@
 
 namespace troupe::clients {
 
-struct cluster_view {
-  /// Sorted by id.
-  std::vector<pb::Member> members;
-  /// 0 if the member that was asked knows no leader.
-  std::uint64_t leader = 0;
-  std::uint64_t term = 0;
-};
-
-/// Reads the members and the leader once. If the current endpoint knows no leader, it asks the
-/// others. Without a leader, the list of members may be stale.
+/// Reads the members, sorted by id, and the leader once. If the current endpoint knows no leader,
+/// it asks the others. Without a leader, the list of members may be stale.
 [[nodiscard]] operation_ptr
 read_cluster(connection& to, time_point deadline,
-             std::function<void(const call_status&, const cluster_view&)> done);
+             std::function<void(const call_status&, const kv::cluster_status&)> done);
 
 /// Polls the cluster every `interval`, and reports the first view and each one that differs from
 /// the last. Terms never go back. `on_end` is called if the server refuses a call.
-[[nodiscard]] operation_ptr observe_cluster(connection& to, std::chrono::nanoseconds interval,
-                                            std::function<void(const cluster_view&)> on_change,
-                                            std::function<void(const call_status&)> on_end);
+[[nodiscard]] operation_ptr
+observe_cluster(connection& to, std::chrono::nanoseconds interval,
+                std::function<void(const kv::cluster_status&)> on_change,
+                std::function<void(const call_status&)> on_end);
 
 /// Transfers leadership to `target`. Only the leader accepts that, so the code is
 /// `failed_precondition` if no endpoint is the leader.

@@ -7,7 +7,7 @@ namespace troupe::clients {
 
 namespace {
 
-using renewal_handler = std::function<void(const call_status&, const pb::LeaseKeepAliveResponse&)>;
+using renewal_handler = std::function<void(const call_status&, const wire::lease_response&)>;
 
 /// Longer TTLs count as this, so that a point in time cannot overflow.
 constexpr std::chrono::seconds max_counted_ttl = std::chrono::years{100};
@@ -24,16 +24,14 @@ private:
     stream_ = to_.open(rpc_method::lease_keep_alive, options_,
                        {.on_message = [this](const blob& bytes) { receive(bytes); },
                         .on_end = [this](const call_status& status) { ended(status); }});
-    pb::LeaseKeepAliveRequest request;
-    request.set_id(lease_);
-    stream_->write(blob{request.SerializeAsString()});
+    stream_->write(connection::serialize(wire::message(lease_)));
   }
 
   void receive(const blob& bytes) {
-    pb::LeaseKeepAliveResponse response;
+    wire::lease_response response;
     if (!connection::parse(bytes, response))
       finish(connection::malformed_response());
-    else if (response.ttl() <= 0)
+    else if (response.lease.ttl.count() <= 0)
       finish({.code = grpc_code::not_found,
               .message = "etcdserver: requested lease not found",
               .not_executed = true});
@@ -54,7 +52,7 @@ private:
     finish(status);
   }
 
-  void finish(const call_status& status, const pb::LeaseKeepAliveResponse& response = {}) {
+  void finish(const call_status& status, const wire::lease_response& response = {}) {
     stream_.reset();
     std::exchange(done_, {})(status, response);
   }
@@ -108,9 +106,8 @@ private:
                         });
   }
 
-  void renewed(const pb::LeaseKeepAliveResponse& response, time_point sent) {
-    const std::chrono::nanoseconds ttl =
-      std::min(std::chrono::seconds{response.ttl()}, max_counted_ttl);
+  void renewed(const wire::lease_response& response, time_point sent) {
+    const std::chrono::nanoseconds ttl = std::min(response.lease.ttl, max_counted_ttl);
     last_problem_ = {};
     backoff_.reset_delay();
     expire_at(sent + ttl);

@@ -7,13 +7,12 @@ namespace troupe::clients {
 /// Renews a lease once, on a stream of its own. The code is `not_found` if the lease is gone.
 [[nodiscard]] operation_ptr
 renew_lease(connection& to, std::int64_t lease, call_options options,
-            std::function<void(const call_status&, const pb::LeaseKeepAliveResponse&)> done);
+            std::function<void(const call_status&, const wire::lease_response&)> done);
 
 struct lease_handlers {
   /// No member lets the lease expire before `valid_until`, which is counted from when the renewal
   /// was sent. May be empty.
-  std::function<void(const pb::LeaseKeepAliveResponse& response, time_point valid_until)>
-    on_renewed;
+  std::function<void(const wire::lease_response& response, time_point valid_until)> on_renewed;
   /// The last callback. The code is `not_found` if the lease is gone, and `deadline_exceeded` if no
   /// renewal succeeded before `valid_until`; the status then carries the connection problem, if
   /// there was one. Any other code is a refusal by the server.

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "actors/client/transport/call_of.hpp"
+#include "actors/client/wire/messages.hpp"
 #include "actors/grpc/status_table.hpp"
 
 #include <cstdint>
@@ -19,7 +19,7 @@ namespace troupe::clients {
 /// most 512 watches catch up on that member, because a round takes no more.
 class progress_barrier {
 public:
-  using writer = std::function<void(const pb::WatchRequest&)>;
+  using writer = std::function<void(std::string request)>;
 
   /// `write` sends on a stream whose user may read `key`. It has `watches` ids from `watch_id` on.
   progress_barrier(std::int64_t watch_id, std::int64_t watches, std::string key, writer write)
@@ -42,24 +42,24 @@ public:
   }
 
   /// Returns whether the response concerns a probe. A refusal may carry the watch id -1.
-  bool owns(const pb::WatchResponse& response) const {
+  bool owns(const wire::watch_response& response) const {
     return probes_ > 0
-           && (response.created()
-               || ((response.watch_id() < watch_id_ || response.watch_id() > last_id_)
-                   && response.watch_id() != -1));
+           && (response.created
+               || ((response.watch_id < watch_id_ || response.watch_id > last_id_)
+                   && response.watch_id != -1));
   }
 
   /// Takes a response that the barrier `owns`. Returns the revision that it confirms, or 0.
-  std::int64_t on_response(const pb::WatchResponse& response) {
-    if (revision_ == 0 || (response.created() && !response.canceled()))
+  std::int64_t on_response(const wire::watch_response& response) {
+    if (revision_ == 0 || (response.created && !response.canceled))
       return 0;
-    if (response.created()) {
+    if (response.created) {
       // Only versions that order their notifications refuse a negative start revision.
       const auto revision = std::exchange(revision_, 0);
-      return cause_of(response.cancel_reason()) == errc::compacted ? revision : 0;
+      return cause_of(response.cancel_reason) == errc::compacted ? revision : 0;
     }
     // After a compaction at revision 0, etcd sets neither `canceled` nor `compact_revision`.
-    if (response.watch_id() != probe_id())
+    if (response.watch_id != probe_id())
       return 0;
     cancel_probe();
     if (std::exchange(is_second_probe_, true))
@@ -76,21 +76,17 @@ private:
 
   void probe() {
     ++probes_;
-    pb::WatchRequest request;
-    auto& create = *request.mutable_create_request();
-    create.set_key(key_);
-    create.set_start_revision(-2);
-    create.set_watch_id(probe_id());
-    create.add_filters(pb::WatchCreateRequest::NOPUT);
-    create.add_filters(pb::WatchCreateRequest::NODELETE);
-    write_(request);
+    using wire::watch_request;
+    write_(wire::encode(
+      wire::message(watch_request{.keys = key_,
+                                  .start_revision = -2,
+                                  .filters = {watch_request::no_puts, watch_request::no_deletions},
+                                  .watch_id = probe_id()})));
   }
 
   /// The server keeps a compacted watch until the client cancels it.
   void cancel_probe() {
-    pb::WatchRequest request;
-    request.mutable_cancel_request()->set_watch_id(probe_id());
-    write_(request);
+    write_(wire::encode(wire::message(wire::from{2}, wire::message(probe_id()))));
   }
 
   std::int64_t watch_id_;

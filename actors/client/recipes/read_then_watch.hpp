@@ -3,59 +3,36 @@
 #include "actors/client/recipes/limited_wait.hpp"
 #include "actors/client/recipes/resumable_watch.hpp"
 #include "actors/client/recipes/retry.hpp"
-#include "storage/mvcc/key_range.hpp"
 
 namespace troupe::clients {
 
 using status_handler = std::function<void(const call_status&)>;
 
 /// Returns the request for the oldest or newest key under `<name>/`.
-inline pb::RangeRequest by_creation(const std::string& name, pb::RangeRequest::SortOrder order) {
-  pb::RangeRequest request;
-  request.set_key(name + "/");
-  request.set_range_end(mvcc::prefix_end(request.key()));
-  request.set_sort_target(pb::RangeRequest::CREATE);
-  request.set_sort_order(order);
-  request.set_limit(1);
-  return request;
-}
-
-/// Returns a transaction that succeeds if `key` was created at `revision`; 0: if it does not exist.
-inline pb::TxnRequest if_created_at(const std::string& key, std::int64_t revision) {
-  pb::TxnRequest request;
-  auto& compare = *request.add_compare();
-  compare.set_key(key);
-  compare.set_target(pb::Compare::CREATE);
-  compare.set_result(pb::Compare::EQUAL);
-  compare.set_create_revision(revision);
-  return request;
+inline wire::range_request by_creation(const std::string& name, wire::order order) {
+  return {{.keys = kv::prefix(name + "/"), .limit = 1}, order};
 }
 
 /// Returns what the range at `index` has read. It is empty if there is no such range.
-inline const pb::RangeResponse& range_at(const pb::TxnResponse& response, int index) {
-  if (index < 0 || index >= response.responses_size())
-    return pb::RangeResponse::default_instance();
-  return response.responses(index).response_range();
+inline const wire::range_response& range_at(const wire::txn_response& response,
+                                            std::ptrdiff_t index) {
+  static const auto& none = *new wire::range_response; // a client may outlive static objects
+  return index < 0 || index >= std::ssize(response.responses) ? none
+                                                              : response.responses[index].range;
 }
 
 /// Returns the first pair that the range at `index` has read, or null.
-inline const mvccpb::KeyValue* pair_at(const pb::TxnResponse& response, int index) {
-  const auto& pairs = range_at(response, index).kvs();
-  return pairs.empty() ? nullptr : &pairs[0];
+inline const kv::entry* pair_at(const wire::txn_response& response, std::ptrdiff_t index) {
+  const auto& pairs = range_at(response, index).entries;
+  return pairs.empty() ? nullptr : pairs.data();
 }
 
-inline pb::WatchCreateRequest deletions_of(const std::string& key, const std::string& end = {}) {
-  pb::WatchCreateRequest request;
-  request.set_key(key);
-  request.set_range_end(end);
-  request.add_filters(pb::WatchCreateRequest::NOPUT);
-  return request;
+inline wire::watch_request deletions_of(kv::key_range keys) {
+  return {.keys = std::move(keys), .filters = {wire::watch_request::no_puts}};
 }
 
-inline pb::WatchCreateRequest puts_of(const std::string& key, const std::string& end = {}) {
-  auto request = deletions_of(key, end);
-  request.set_filters(0, pb::WatchCreateRequest::NODELETE);
-  return request;
+inline wire::watch_request puts_of(kv::key_range keys) {
+  return {.keys = std::move(keys), .filters = {wire::watch_request::no_deletions}};
 }
 
 /// Base of the operations that read some keys, and then watch them until they must read again.
@@ -98,20 +75,20 @@ protected:
   }
 
   /// Passes the events after `revision` to `on_event`, until the next `call` or `finish`.
-  void watch(pb::WatchCreateRequest request, std::int64_t revision,
-             std::function<void(const mvccpb::Event&, const pb::ResponseHeader&)> on_event) {
+  void watch(wire::watch_request request, std::int64_t revision,
+             std::function<void(const kv::event&, const wire::response_header&)> on_event) {
     // Older versions of etcd lose a deletion at the compacted revision, and do not cancel a watch
     // that starts exactly there. They do cancel one that starts a revision earlier.
-    request.set_start_revision(revision);
+    request.start_revision = revision;
     auto on_response = [this, revision, on_event = std::move(on_event),
-                        round = std::weak_ptr{round_}](const pb::WatchResponse& response) {
+                        round = std::weak_ptr{round_}](const wire::watch_response& response) {
       backoff_.reset_delay();
-      for (const auto& event : response.events())
-        if (event.kv().mod_revision() > revision && !round.expired())
-          on_event(event, response.header());
+      for (const auto& event : response.events)
+        if (event.current.mod_revision > revision && !round.expired())
+          on_event(event, response.header);
     };
     // After a compaction or a restore the read finds a newer revision. After a denial it fails too.
-    auto on_end = [this](const call_status& status, const pb::WatchResponse&) {
+    auto on_end = [this](const call_status& status, const wire::watch_response&) {
       if (!status.ok() && !is_relay_reset(status)) {
         finish(status);
         return;
@@ -123,7 +100,7 @@ protected:
   }
 
   /// Reads again at the first event after `revision`.
-  void read_after(pb::WatchCreateRequest request, std::int64_t revision) {
+  void read_after(wire::watch_request request, std::int64_t revision) {
     watch(std::move(request), revision, [this](const auto&, const auto&) { read(); });
   }
 

@@ -8,12 +8,12 @@ struct watch_handlers {
   /// Events or a progress notification (no events). Each event comes once and in order, and a
   /// transaction is never split, also if the server sends fragments. A notification follows all
   /// events up to its revision, which is at least that of the response before it.
-  std::function<void(pb::WatchResponse&& response)> on_response;
+  std::function<void(wire::watch_response&& response)> on_response;
   /// The last callback. If the server canceled the watch, for example after a compaction, `status`
   /// is ok and `canceled` is its response. Otherwise it refused the stream or the login.
-  std::function<void(const call_status& status, const pb::WatchResponse& canceled)> on_end;
+  std::function<void(const call_status& status, const wire::watch_response& canceled)> on_end;
   /// A member has created the watch, first or after an interruption. May be empty.
-  std::function<void(const pb::ResponseHeader& header)> on_created = {};
+  std::function<void(const wire::response_header& header)> on_created = {};
   /// A stream ended or could not be opened, and the watch tries again. May be empty.
   std::function<void(const call_status& status)> on_interrupted = {};
 };
@@ -57,15 +57,14 @@ public:
 
 /// Only the token and the metadata of `options` are used.
 [[nodiscard]] std::unique_ptr<resumable_watch>
-start_watch(connection& to, pb::WatchCreateRequest request, watch_handlers handlers,
+start_watch(connection& to, wire::watch_request request, watch_handlers handlers,
             call_options options = {}, requested_progress progress = requested_progress::verified);
 
 /// Starts several watches on one stream. The requests have a start revision and no watch id, so a
 /// response's watch id is the position of its request. They pause, report progress and end
 /// together.
 [[nodiscard]] std::unique_ptr<resumable_watch>
-start_watches(connection& to, std::vector<pb::WatchCreateRequest> requests,
-              watch_handlers handlers);
+start_watches(connection& to, std::vector<wire::watch_request> requests, watch_handlers handlers);
 
 /// Whether a relay has ended a stream because its cluster was restored or replaced.
 inline bool is_relay_reset(const call_status& status) {

@@ -14,93 +14,91 @@ class turn_waiter final : public read_then_watch {
 public:
   turn_waiter(connection& to, std::string name, std::int64_t lease, const std::string& value,
               turn_handler done, const lock_mode& mode)
-      : read_then_watch{to}, name_{std::move(name)}, group_{name_ + mode.group + "/"},
+      : read_then_watch{to}, name_{std::move(name)}, group_{kv::prefix(name_ + mode.group + "/")},
         holders_{mode.holders}, entry_{.key = queue_key(name_ + mode.group, lease)},
         done_{std::move(done)} {
-    auto join = if_created_at(entry_.key, 0);
-    auto& put = *join.add_success()->mutable_request_put();
-    put.set_key(entry_.key);
-    put.set_value(value);
-    put.set_lease(lease);
-    join.add_failure()->mutable_request_range()->set_key(entry_.key);
-    *join.add_success()->mutable_request_range() = first_in_queue(name_);
-    *join.add_failure()->mutable_request_range() = first_in_queue(name_);
-    call(std::move(join), [this](const pb::TxnResponse& response) { joined(response); });
+    const kv::put put{entry_.key, value, {lease}};
+    call(wire::txn_request{{kv::missing(entry_.key)},
+                           {put, first_in_queue(name_)},
+                           {wire::range_request{{entry_.key}}, first_in_queue(name_)}},
+         [this, put, owner = mode.owner](const wire::txn_response& response) {
+           joined(response, put, owner);
+         });
   }
 
 private:
   /// A semaphore's waiter tracks this many more predecessors than there are permits.
   static constexpr std::int64_t extra_predecessors = 64;
 
-  void joined(const pb::TxnResponse& response) {
+  void joined(const wire::txn_response& response, const kv::put& put, lease_id owner) {
     const auto* existing = pair_at(response, 0);
-    entry_.create_revision = existing ? existing->create_revision() : response.header().revision();
+    entry_.create_revision = existing ? existing->create_revision : response.header.revision;
     const auto* first = pair_at(response, 1);
-    if (first && first->key() == entry_.key)
-      hold(response.header());
+    if (owner != lease_id{})
+      call(wire::txn_request{{kv::lease_of(put.key) == put.lease},
+                             {kv::put{put.key, put.value, owner}}},
+           [this](const auto&) { read(); });
+    else if (first && first->key == entry_.key)
+      hold(response.header);
     else
       read();
   }
 
   void read() override {
-    auto request = if_created_at(entry_.key, entry_.create_revision);
-    const auto add_predecessors = [&](const std::string& first, const std::string& end,
-                                      std::int64_t count) {
-      auto& range = *request.add_success()->mutable_request_range();
-      range = by_creation(name_, pb::RangeRequest::DESCEND);
-      range.set_key(first);
-      range.set_range_end(end);
-      range.set_limit(count);
-      range.set_max_create_revision(entry_.create_revision - 1);
-      range.set_keys_only(true);
+    wire::txn_request request{{kv::create_revision(entry_.key) == entry_.create_revision}};
+    const auto add_predecessors = [&](kv::key_range keys, std::int64_t count) {
+      request.on_success.emplace_back(
+        wire::range_request{{.keys = std::move(keys), .limit = count, .keys_only = true},
+                            wire::order::descending,
+                            entry_.create_revision - 1});
     };
     // Any key in the first two ranges blocks this contender. The third range is its group.
-    const auto all = name_ + "/";
+    const auto all = kv::prefix(name_ + "/");
     if (holders_ == 1) {
-      add_predecessors(all, mvcc::prefix_end(all), 1);
+      add_predecessors(all, 1);
     } else {
-      add_predecessors(all, group_, 1);
-      add_predecessors(mvcc::prefix_end(group_), mvcc::prefix_end(all), 1);
+      add_predecessors(kv::between(all.key, group_.key), 1);
+      add_predecessors(kv::between(group_.range_end, all.range_end), 1);
       if (holders_ != lock_mode::unlimited)
-        add_predecessors(group_, mvcc::prefix_end(group_), holders_ + extra_predecessors);
+        add_predecessors(group_, holders_ + extra_predecessors);
     }
-    call(std::move(request), [this](const pb::TxnResponse& response) { wait(response); });
+    call(std::move(request), [this](const wire::txn_response& response) { wait(response); });
   }
 
-  void wait(const pb::TxnResponse& response) {
-    if (!response.succeeded())
+  void wait(const wire::txn_response& response) {
+    if (!response.succeeded)
       return finish(
         {.code = grpc_code::not_found,
          .message = "the key was deleted, or its lease ended, while it waited for its turn"});
     const auto* blocker = pair_at(response, 0) ? pair_at(response, 0) : pair_at(response, 1);
     const auto& in_group = range_at(response, 2);
-    if (!blocker && in_group.kvs_size() < holders_)
-      return hold(response.header());
+    if (!blocker && std::ssize(in_group.entries) < holders_)
+      return hold(response.header);
     if (finish_if_overdue("the lock has another holder"))
       return;
     if (!blocker)
-      return wait_for_permit(in_group, response.header().revision());
+      return wait_for_permit(in_group, response.header.revision);
     // Two single keys and not the prefix, so that a release wakes only its successors.
-    for (const auto& key : {blocker->key(), entry_.key})
-      read_after(deletions_of(key), response.header().revision());
+    for (const auto& key : {blocker->key, entry_.key})
+      read_after(deletions_of(key), response.header.revision);
   }
 
   /// Any holder can free a permit, so each waiter sees each deletion. It reads again only when too
   /// few of its predecessors remain to block it.
-  void wait_for_permit(const pb::RangeResponse& predecessors, std::int64_t revision) {
+  void wait_for_permit(const wire::range_response& predecessors, std::int64_t revision) {
     std::set<std::string> ahead;
-    for (const auto& pair : predecessors.kvs())
-      ahead.insert(pair.key());
-    watch(deletions_of(group_, mvcc::prefix_end(group_)), revision,
-          [this, ahead = std::move(ahead)](const mvccpb::Event& deletion, const auto&) mutable {
-            ahead.erase(deletion.kv().key());
-            if (std::ssize(ahead) < holders_ || deletion.kv().key() == entry_.key)
+    for (const auto& pair : predecessors.entries)
+      ahead.insert(pair.key);
+    watch(deletions_of(group_), revision,
+          [this, ahead = std::move(ahead)](const kv::event& deletion, const auto&) mutable {
+            ahead.erase(deletion.current.key);
+            if (std::ssize(ahead) < holders_ || deletion.current.key == entry_.key)
               read();
           });
   }
 
-  void hold(const pb::ResponseHeader& header) {
-    entry_.held_since = header.revision();
+  void hold(const wire::response_header& header) {
+    entry_.held_since = header.revision;
     finish({});
   }
 
@@ -109,8 +107,8 @@ private:
   }
 
   std::string name_;
-  /// The prefix of the keys in the same group.
-  std::string group_;
+  /// The keys of the same group.
+  kv::key_range group_;
   int holders_;
   queue_entry entry_;
   turn_handler done_;
@@ -127,19 +125,17 @@ public:
 
 private:
   void read() override {
-    pb::RangeRequest request;
-    request.set_key(key_);
-    request.set_keys_only(true);
-    call(std::move(request), [this](const pb::RangeResponse& response) { wait(response); });
+    call(wire::range_request{{.keys = key_, .keys_only = true}},
+         [this](const wire::range_response& response) { wait(response); });
   }
 
-  void wait(const pb::RangeResponse& response) {
-    if (create_revision_ == 0 && !response.kvs().empty())
-      create_revision_ = response.kvs(0).create_revision();
-    if (response.kvs().empty() || response.kvs(0).create_revision() != create_revision_)
+  void wait(const wire::range_response& response) {
+    if (create_revision_ == 0 && !response.entries.empty())
+      create_revision_ = response.entries[0].create_revision;
+    if (response.entries.empty() || response.entries[0].create_revision != create_revision_)
       finish({});
     else
-      watch(deletions_of(key_), response.header().revision(),
+      watch(deletions_of(key_), response.header.revision,
             [this](const auto&, const auto&) { finish({}); });
   }
 
@@ -154,7 +150,7 @@ private:
 
 class queue_observer final : public read_then_watch {
 public:
-  using handler = std::function<void(const pb::RangeResponse&)>;
+  using handler = std::function<void(const wire::range_response&)>;
 
   queue_observer(connection& to, const std::string& name, handler on_change, status_handler on_end)
       : read_then_watch{to}, request_{first_in_queue(name)},
@@ -165,34 +161,30 @@ public:
 
 private:
   void read() override {
-    call(request_, [this](const pb::RangeResponse& response) {
-      pb::WatchCreateRequest changes;
-      changes.set_key(request_.key());
-      changes.set_range_end(request_.range_end());
-      watch(std::move(changes), response.header().revision(),
+    call(request_, [this](const wire::range_response& response) {
+      watch({request_.range.keys}, response.header.revision,
             [this](const auto& event, const auto& header) { apply(event, header); });
-      report(response.header(), response.kvs().empty() ? mvccpb::KeyValue{} : response.kvs(0));
+      report(response.header, response.entries.empty() ? kv::entry{} : response.entries[0]);
     });
   }
 
-  void apply(const mvccpb::Event& event, pb::ResponseHeader header) {
-    if (!first_->key().empty() && event.kv().key() != first_->key())
+  void apply(const kv::event& event, wire::response_header header) {
+    if (!first_->key.empty() && event.current.key != first_->key)
       return;
-    header.set_revision(event.kv().mod_revision());
-    if (event.type() == mvccpb::Event::PUT)
-      report(header, event.kv());
+    header.revision = event.current.mod_revision;
+    if (!event.deleted)
+      report(header, event.current);
     else
       read();
   }
 
-  void report(const pb::ResponseHeader& header, const mvccpb::KeyValue& first) {
-    if (first_ && first_->key() == first.key() && first_->mod_revision() == first.mod_revision())
+  void report(const wire::response_header& header, const kv::entry& first) {
+    if (first_ && first_->key == first.key && first_->mod_revision == first.mod_revision)
       return;
     first_ = first;
-    pb::RangeResponse response;
-    *response.mutable_header() = header;
-    if (!first.key().empty())
-      *response.add_kvs() = first;
+    wire::range_response response{header};
+    if (!first.key.empty())
+      response.entries.push_back(first);
     const auto on_change = on_change_;
     (*on_change)(response);
   }
@@ -201,12 +193,12 @@ private:
     std::exchange(on_end_, {})(status);
   }
 
-  pb::RangeRequest request_;
+  wire::range_request request_;
   /// Shared, so that the handler outlives an observer that it destroys.
   std::shared_ptr<const handler> on_change_;
   status_handler on_end_;
   /// As last reported. It has no key while the queue is empty.
-  std::optional<mvccpb::KeyValue> first_;
+  std::optional<kv::entry> first_;
 };
 
 } // namespace
@@ -222,10 +214,8 @@ limited_wait_ptr wait_for_turn(connection& to, const std::string& name, std::int
   return std::make_unique<turn_waiter>(to, name, lease, value, std::move(done), mode);
 }
 
-pb::TxnRequest leave_queue(const queue_entry& entry) {
-  auto request = if_created_at(entry.key, entry.create_revision);
-  request.add_success()->mutable_request_delete_range()->set_key(entry.key);
-  return request;
+wire::txn_request leave_queue(const queue_entry& entry) {
+  return {{kv::create_revision(entry.key) == entry.create_revision}, {kv::erase{entry.key}}};
 }
 
 operation_ptr wait_for_deletion(connection& to, const std::string& key,
@@ -233,8 +223,8 @@ operation_ptr wait_for_deletion(connection& to, const std::string& key,
   return std::make_unique<deletion_waiter>(to, key, create_revision, std::move(done));
 }
 
-pb::RangeRequest first_in_queue(const std::string& name) {
-  return by_creation(name, pb::RangeRequest::ASCEND);
+wire::range_request first_in_queue(const std::string& name) {
+  return by_creation(name, wire::order::ascending);
 }
 
 operation_ptr observe_queue(connection& to, const std::string& name,

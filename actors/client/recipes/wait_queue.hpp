@@ -39,6 +39,9 @@ struct lock_mode {
 
   std::string group = {};
   int holders = 1;
+  /// If set, the key moves to this lease after it has joined. It joins with a lease of its own
+  /// because only a revocation stops a delayed attempt to join, and this lease outlasts the lock.
+  lease_id owner = {};
 };
 
 /// Returns the key of `lease` in the queue `name`.
@@ -53,7 +56,7 @@ std::string queue_key(const std::string& name, std::int64_t lease);
                                              turn_handler done, const lock_mode& mode = {});
 
 /// Returns the transaction that deletes `entry`, unless its key has been created again.
-pb::TxnRequest leave_queue(const queue_entry& entry);
+wire::txn_request leave_queue(const queue_entry& entry);
 
 /// Calls `done` with ok once `key` does not exist, or was deleted after the call began. If
 /// `create_revision` is not 0, a key that was created at another revision counts as deleted. Waits
@@ -63,7 +66,7 @@ pb::TxnRequest leave_queue(const queue_entry& entry);
                                               std::function<void(const call_status&)> done);
 
 /// Returns the request for the first entry of a queue.
-pb::RangeRequest first_in_queue(const std::string& name);
+wire::range_request first_in_queue(const std::string& name);
 
 /// Reports the first entry of a queue: at the start, and whenever the entry or its value changes.
 /// `first` has one pair, or none while the queue is empty. Continues through outages and
@@ -71,7 +74,7 @@ pb::RangeRequest first_in_queue(const std::string& name);
 /// server refuses a call.
 [[nodiscard]] operation_ptr
 observe_queue(connection& to, const std::string& name,
-              std::function<void(const pb::RangeResponse& first)> on_change,
+              std::function<void(const wire::range_response& first)> on_change,
               std::function<void(const call_status&)> on_end);
 
 } // namespace troupe::clients

@@ -1,15 +1,20 @@
 #pragma once
 
+#include "actors/client/wire/messages.hpp"
 #include "messages/proto/rpc.pb.h"
-#include "messages/rpc_method.hpp"
 
+/// Lets the programs send generated messages through a `connection`. The library does not use it.
 namespace troupe::clients {
 
 namespace pb = etcdserverpb;
 
-/// Maps the request type of a unary call to its method and its response type.
-template <class Request>
-struct call_of;
+/// Returns the generated message with the same fields.
+template <class Generated, class Message>
+Generated generated(const Message& message) {
+  Generated result;
+  result.ParseFromString(wire::encode(message));
+  return result;
+}
 
 template <rpc_method Method, class Response>
 struct call_shape {

@@ -65,6 +65,11 @@ public:
   /// called before each call, and polled while no channel is ready.
   virtual state connect() = 0;
 
+  /// Returns when bytes last arrived from the member, if the channel records that.
+  virtual time_point last_received() const {
+    return {};
+  }
+
   /// Finds out why the channel is not ready, and passes a status with `connection_problem`.
   [[nodiscard]] virtual operation_ptr diagnose(std::function<void(const call_status&)> done) = 0;
 

@@ -5,7 +5,6 @@
 #include "actors/client/transport/retry_rules.hpp"
 
 #include <atomic>
-#include <limits>
 #include <random>
 #include <stdexcept>
 
@@ -28,6 +27,7 @@ public:
 
 private:
   void send(channel&) override {
+    end_attempt();
     deferred_ = owner().loop->start_timer(owner().loop->now(), [this] { fail({}); });
   }
 
@@ -57,6 +57,7 @@ private:
   void send(channel& to) override {
     attempt_ =
       to.call(headers(), request_, [this](const call_status& status, const blob& response) {
+        end_attempt();
         if (status.ok())
           std::exchange(done_, nullptr)(status, response);
         else
@@ -66,6 +67,12 @@ private:
 
   void fail(call_status status) override {
     std::exchange(done_, nullptr)(status, {});
+  }
+
+  /// A write stays: its member may still execute it.
+  void on_silence(const call_status& status) override {
+    if (is_read_only(headers().method, request_.view()))
+      on_failure(status);
   }
 
   void on_failure(call_status status) {
@@ -217,7 +224,16 @@ private:
     kept_.clear();
   }
 
+  void on_silence(const call_status& status) override {
+    if (headers().method == rpc_method::maintenance_snapshot)
+      return;
+    stream_.reset();
+    forget_writes();
+    fail(status);
+  }
+
   void on_end(call_status status) {
+    end_attempt();
     if (status.is_transient())
       leave_endpoint();
     status.not_executed |= can_reopen_ && can_fail_over() && is_not_serving(status);
@@ -300,11 +316,6 @@ operation_ptr connection::call(rpc_method method, blob request, call_options opt
 connection_stream_ptr connection::open(rpc_method method, call_options options,
                                        stream_handlers handlers) {
   return std::make_unique<routed_stream>(*impl_, method, std::move(options), std::move(handlers));
-}
-
-bool connection::parse(const blob& bytes, google::protobuf::MessageLite& message) {
-  return bytes.size() <= std::numeric_limits<int>::max()
-         && message.ParseFromArray(bytes.view().data(), static_cast<int>(bytes.size()));
 }
 
 call_status connection::malformed_response() {

@@ -1,11 +1,12 @@
 #pragma once
 
-#include "actors/client/transport/call_of.hpp"
 #include "actors/client/transport/channel.hpp"
+#include "actors/client/wire/messages.hpp"
 
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
+#include <limits>
 #include <memory>
 #include <optional>
 #include <string>
@@ -32,6 +33,8 @@ struct connection_options {
   /// From `next_spread`: selects the preferred endpoint and the order of failover. Empty: the first
   /// endpoint that is ready.
   std::optional<std::uint32_t> spread = {};
+  /// If positive, reads, watches and renewals leave a member that hangs. See `silence_detector`.
+  std::chrono::nanoseconds silence_timeout = {};
 };
 
 /// Returns consecutive numbers from a random start. So the connections of one process take the
@@ -105,11 +108,19 @@ public:
   /// Calls `done(const call_status&, Response&&)`. The response is empty after a failure.
   template <class Request, class Handler>
   [[nodiscard]] operation_ptr call(const Request& request, call_options options, Handler done) {
-    return call(call_of<Request>::method, blob{request.SerializeAsString()}, std::move(options),
+    return call_as<typename call_of<Request>::response>(call_of<Request>::method, request,
+                                                        std::move(options), std::move(done));
+  }
+
+  /// The same for a request whose type does not name its method.
+  template <class Response, class Request, class Handler>
+  [[nodiscard]] operation_ptr call_as(rpc_method method, const Request& request,
+                                      call_options options, Handler done) {
+    return call(method, serialize(request), std::move(options),
                 [done = std::move(done)](const call_status& status, const blob& bytes) mutable {
-                  typename call_of<Request>::response response;
+                  Response response;
                   if (status.ok() && !parse(bytes, response))
-                    done(malformed_response(), decltype(response){});
+                    done(malformed_response(), Response{});
                   else
                     done(status, std::move(response));
                 });
@@ -119,7 +130,22 @@ public:
                                            stream_handlers handlers);
 
   /// Returns false if `bytes` is not a valid message of that type.
-  static bool parse(const blob& bytes, google::protobuf::MessageLite& message);
+  template <class Message>
+  static bool parse(const blob& bytes, Message& message) {
+    if constexpr (requires { message.SerializeAsString(); })
+      return bytes.size() <= std::numeric_limits<int>::max()
+             && message.ParseFromArray(bytes.view().data(), static_cast<int>(bytes.size()));
+    else
+      return wire::decode(bytes.view(), message);
+  }
+
+  template <class Message>
+  static blob serialize(const Message& message) {
+    if constexpr (requires { message.SerializeAsString(); })
+      return blob{message.SerializeAsString()};
+    else
+      return blob{wire::encode(message)};
+  }
 
   /// Returns the status for a response that cannot be parsed.
   static call_status malformed_response();

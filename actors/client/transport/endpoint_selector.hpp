@@ -1,7 +1,7 @@
 #pragma once
 
 #include "actors/client/transport/channel.hpp"
-#include "actors/client/transport/wait_list.hpp"
+#include "actors/client/transport/silence_detector.hpp"
 
 #include <deque>
 #include <optional>
@@ -34,6 +34,12 @@ public:
     return *endpoints_[index].transport;
   }
 
+  /// Returns the detector of an endpoint. The first call sets its timeout.
+  silence_detector& silence_of(std::size_t index, std::chrono::nanoseconds timeout) {
+    auto& one = endpoints_[index];
+    return one.silence ? *one.silence : one.silence.emplace(loop_, *one.transport, timeout);
+  }
+
   /// Returns a connected endpoint if there is one, and starts to connect otherwise.
   std::optional<std::size_t> ready(pin only);
 
@@ -56,6 +62,7 @@ public:
 private:
   struct endpoint {
     std::unique_ptr<channel> transport;
+    std::optional<silence_detector> silence;
     wait_list pinned_waiters;
     operation_ptr diagnosis; // while it runs
     call_status problem;

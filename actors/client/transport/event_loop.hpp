@@ -39,7 +39,15 @@ public:
   virtual void stop() = 0;
 };
 
-/// Returns a loop that has its own thread and reads the steady clock.
-std::shared_ptr<event_loop> make_thread_loop();
+/// An event loop that also waits for sockets.
+class io_loop : public event_loop {
+public:
+  /// Runs `work` whenever `socket` has input or an error, and whenever it has room if
+  /// `for_writing`.
+  [[nodiscard]] virtual operation_ptr watch_socket(int socket, bool for_writing, task work) = 0;
+};
+
+/// Returns a loop that has its own thread and reads the steady clock. @throws std::system_error
+std::shared_ptr<io_loop> make_thread_loop();
 
 } // namespace troupe::clients

@@ -19,8 +19,7 @@ constexpr std::chrono::nanoseconds max_reconnect_backoff = 1s;
 
 /// What a channel shares with its diagnoses.
 struct grpc_target {
-  std::shared_ptr<event_loop> loop;
-  std::shared_ptr<caf::actor_system> system;
+  std::shared_ptr<io_loop> loop;
   dial::address to;
   grpc_options options;
   /// Why the last connection became unusable. Has no status after a connection has become ready.
@@ -59,7 +58,7 @@ private:
       return finish(*failure.status);
     auto to = target_->to;
     to.tls = true;
-    probe_ = std::make_shared<grpc_link>(target_->loop, target_->system);
+    probe_ = std::make_shared<grpc_link>(target_->loop);
     probe_->connect({to,
                      {.credentials = std::make_shared<dial::tls_credentials>(
                         dial::tls_flags{.skip_verify = true}),
@@ -112,6 +111,10 @@ public:
     return state_;
   }
 
+  time_point last_received() const override {
+    return link_ != nullptr ? link_->last_received() : time_point{};
+  }
+
   operation_ptr diagnose(std::function<void(const call_status&)> done) override {
     connect();
     return std::make_unique<grpc_diagnosis>(target_, std::move(done));
@@ -137,7 +140,7 @@ private:
     // The jitter spreads the clients that have lost the same server.
     retry_at_ = now + backoff_ * std::uniform_int_distribution{80, 120}(random_) / 100;
     backoff_ = std::min(backoff_ * 8 / 5, max_reconnect_backoff);
-    link_ = std::make_shared<grpc_link>(target_->loop, target_->system);
+    link_ = std::make_shared<grpc_link>(target_->loop);
     link_->connect({target_->to, target_->options, dialer_, target_->proxy},
                    [this](const grpc_event& event) { on_change(event); });
     return *link_;
@@ -173,15 +176,14 @@ private:
 
 } // namespace
 
-channel_list make_grpc_channels(const std::shared_ptr<event_loop>& loop,
+channel_list make_grpc_channels(const std::shared_ptr<io_loop>& loop,
                                 std::span<const dial::address> addresses,
                                 const grpc_options& options) {
   channel_list channels;
   for (const auto& address : addresses) {
     if (address.tls && options.credentials == nullptr)
       throw std::invalid_argument{"the endpoint " + address.name() + " needs TLS credentials"};
-    channels.push_back(
-      std::make_unique<grpc_channel>(grpc_target{loop, client_io_system(), address, options}));
+    channels.push_back(std::make_unique<grpc_channel>(grpc_target{loop, address, options}));
   }
   return channels;
 }

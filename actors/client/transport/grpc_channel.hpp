@@ -10,9 +10,9 @@
 namespace troupe::clients {
 
 /// Returns one gRPC channel per address. None connects before its first use. The operations of such
-/// a channel may outlive it. `loop` must read the steady clock. Callable from any thread.
+/// a channel may outlive it. Callable from any thread.
 /// @throws std::invalid_argument if an address uses TLS and `options` has no credentials
-channel_list make_grpc_channels(const std::shared_ptr<event_loop>& loop,
+channel_list make_grpc_channels(const std::shared_ptr<io_loop>& loop,
                                 std::span<const dial::address> addresses,
                                 const grpc_options& options);
 

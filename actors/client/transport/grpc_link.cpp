@@ -1,6 +1,5 @@
 #include "actors/client/transport/grpc_link.hpp"
 
-#include <caf/send.hpp>
 #include <deque>
 #include <optional>
 #include <utility>
@@ -31,21 +30,20 @@ protected:
   }
 
   ~running_call() {
-    send({.what = grpc_command::kind::cancel});
+    send(&grpc_session::cancel);
     leave_link();
   }
 
   virtual void complete(const call_status& status) = 0;
 
   /// Does nothing once the call has ended.
-  void send(grpc_command command) {
-    command.call = id_;
+  void send(auto function, auto... arguments) {
     if (link_ != nullptr)
-      link_->send(std::move(command));
+      (link_->socket_->session().*function)(id_, std::move(arguments)...);
   }
 
   void abort(const call_status& status) {
-    send({.what = grpc_command::kind::cancel});
+    send(&grpc_session::cancel);
     leave_link();
     complete(status);
   }
@@ -76,7 +74,7 @@ class grpc_link::unary_call final : public operation, private running_call {
 public:
   unary_call(grpc_link& link, const call_headers& headers, blob request, response_handler done)
       : running_call{link, headers.deadline}, done_{std::move(done)} {
-    send({.what = grpc_command::kind::call, .headers = headers, .message = std::move(request)});
+    send(&grpc_session::call, headers, std::move(request));
   }
 
 private:
@@ -106,15 +104,15 @@ public:
       : running_call{link, headers.deadline}, loop_{*link.loop_},
         acknowledge_bytes_{link.acknowledge_bytes_},
         handlers_{std::make_shared<stream_handlers>(std::move(handlers))} {
-    send({.what = grpc_command::kind::open, .headers = headers});
+    send(&grpc_session::open, headers);
   }
 
   void write(blob message) override {
-    send({.what = grpc_command::kind::write, .message = std::move(message)});
+    send(&grpc_session::write, std::move(message));
   }
 
   void close_writes() override {
-    send({.what = grpc_command::kind::close_writes});
+    send(&grpc_session::close_writes);
   }
 
   void pause() override {
@@ -149,7 +147,7 @@ private:
       inbox_.pop_front();
       read_bytes_ += grpc_session::read_cost(message.size());
       if (read_bytes_ > acknowledge_bytes_)
-        send({.what = grpc_command::kind::acknowledge, .bytes = std::exchange(read_bytes_, 0)});
+        send(&grpc_session::acknowledge, std::exchange(read_bytes_, 0));
       handlers->on_message(message);
       if (handlers.use_count() == 1)
         return; // The callback has destroyed this object.
@@ -173,34 +171,17 @@ private:
   operation_ptr resumption_;
 };
 
-grpc_link::grpc_link(std::shared_ptr<event_loop> loop, std::shared_ptr<caf::actor_system> system)
-    : loop_{std::move(loop)}, system_{std::move(system)} {
-  access_->loop = loop_.get();
-}
-
-grpc_link::~grpc_link() {
-  {
-    const std::lock_guard lock{access_->mutex};
-    access_->loop = nullptr;
-  }
-  if (broker_)
-    caf::anon_send_exit(broker_, caf::exit_reason::user_shutdown);
-}
-
-void grpc_link::connect(grpc_broker_config config, observer on_change) {
+void grpc_link::connect(grpc_socket_config config, observer on_change) {
   on_change_ = std::move(on_change);
   acknowledge_bytes_ = config.options.read_ahead_bytes / 4;
   progress_ = config.options.progress;
-  config.on_events = [access = access_, link = weak_from_this()](std::vector<grpc_event> events) {
-    const std::lock_guard lock{access->mutex};
-    if (access->loop != nullptr)
-      access->loop->post([link, events = std::move(events)]() mutable {
-        if (const auto self = link.lock())
-          for (auto& event : events)
-            self->deliver(event);
-      });
-  };
-  broker_ = spawn_grpc_broker(*system_, std::move(config));
+  socket_ = std::make_shared<grpc_socket>(
+    loop_, std::move(config), [link = weak_from_this()](std::vector<grpc_event> events) {
+      if (const auto self = link.lock())
+        for (auto& event : events)
+          self->deliver(event);
+    });
+  socket_->connect();
 }
 
 operation_ptr grpc_link::call(const call_headers& headers, blob request, response_handler done) {
@@ -211,22 +192,11 @@ stream_ptr grpc_link::open(const call_headers& headers, stream_handlers handlers
   return std::make_unique<streaming_call>(*this, headers, std::move(handlers));
 }
 
-void grpc_link::send(grpc_command command) {
-  if (unsent_.all.empty())
-    loop_->post([link = weak_from_this()] {
-      if (const auto self = link.lock())
-        caf::anon_send(self->broker_, std::exchange(self->unsent_, {}));
-    });
-  unsent_.all.push_back(std::move(command));
-}
-
 void grpc_link::deliver(grpc_event& event) {
   using enum grpc_event::kind;
   if (event.what == ready || event.what == unusable) {
     if (const auto on_change = on_change_)
       on_change(event);
-    while (event.cause == session_end::lost && !calls_.empty())
-      calls_.begin()->second->on_ended({grpc_code::unavailable, event.status->message});
     return;
   }
   const auto found = calls_.find(event.call);

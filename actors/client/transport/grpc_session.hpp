@@ -29,8 +29,6 @@ enum class session_end : std::uint8_t {
   /// The server uses TLS, but HTTP/2 did not start.
   after_tls,
   too_many_pings,
-  /// The session is gone, and its calls get no `ended`. Their outcome is unknown.
-  lost,
 };
 
 struct grpc_event {

@@ -16,13 +16,11 @@ login::~login() {
 }
 
 void login::send() {
-  pb::AuthenticateRequest request;
-  request.set_name(session_.user());
-  request.set_password(session_.password());
-  step_ = via_.call(request, {.deadline = deadline_, .token = std::string{}},
-                    [this](const call_status& status, pb::AuthenticateResponse&& response) {
-                      on_response(status, response.token());
-                    });
+  using response = std::tuple<wire::response_header, std::string>;
+  step_ = via_.call_as<response>(
+    rpc_method::auth_authenticate, wire::message(session_.user(), session_.password()),
+    {.deadline = deadline_, .token = std::string{}},
+    [this](const call_status& status, const response& x) { on_response(status, std::get<1>(x)); });
 }
 
 void login::on_response(const call_status& status, const std::string& token) {

@@ -31,8 +31,8 @@ std::shared_ptr<auth_session> session_for(const connection_options& options) {
 connection_state::connection_state(connection& self, std::shared_ptr<event_loop> loop,
                                    channel_list channels, connection_options options)
     : self{self}, loop{std::move(loop)}, connect_timeout{options.connect_timeout},
-      ride_out_outages{options.ride_out_outages}, session{session_for(options)},
-      endpoints{*this->loop, std::move(channels)} {
+      ride_out_outages{options.ride_out_outages}, silence_timeout{options.silence_timeout},
+      session{session_for(options)}, endpoints{*this->loop, std::move(channels)} {
   if (options.spread)
     endpoints.spread(*options.spread, std::min(max_preference_wait, connect_timeout / 4));
 }
@@ -75,6 +75,12 @@ void pending_request::start() {
       token_generation_ = session_->generation();
     }
     endpoint_ = endpoint;
+    if (owner_.silence_timeout.count() > 0 && can_fail_over())
+      wait_ = owner_.endpoints.silence_of(*endpoint, owner_.silence_timeout)
+                .add(headers_.method, [this](const call_status& status) {
+                  leave_endpoint();
+                  on_silence(status);
+                });
     send(owner_.endpoints.at(*endpoint));
   }
 }

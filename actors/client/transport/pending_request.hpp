@@ -18,6 +18,7 @@ struct connection_state {
   const std::shared_ptr<event_loop> loop;
   const std::chrono::nanoseconds connect_timeout;
   const bool ride_out_outages;
+  const std::chrono::nanoseconds silence_timeout;
   /// Null without a user.
   const std::shared_ptr<auth_session> session;
   endpoint_selector endpoints;
@@ -46,6 +47,15 @@ protected:
   virtual void send(channel& to) = 0;
   /// Nothing was sent since `start`. May destroy this object.
   virtual void fail(call_status status) = 0;
+
+  /// The member that `send` got does not respond, and the connection has left it. May destroy this
+  /// object.
+  virtual void on_silence(const call_status& /*status*/) {}
+
+  /// The channel's call or stream has ended, so `on_silence` is not called.
+  void end_attempt() {
+    wait_.reset();
+  }
 
   /// Drops the session's token if it is still the one that was sent. Returns false if the request
   /// does not use a session that can log in.

@@ -1,9 +1,6 @@
 #include "actors/client/transport/retry_rules.hpp"
 
 #include "actors/client/dial/token_errors.hpp"
-#include "actors/client/transport/call_of.hpp"
-#include "messages/proto/keys.pb.h"
-#include "messages/read_only_txn.hpp"
 #include "messages/rpc_table.hpp"
 #include "messages/wire_reader.hpp"
 
@@ -14,6 +11,15 @@
 namespace troupe::clients {
 
 namespace {
+
+/// Field numbers of messages/proto/rpc.proto and keys.proto.
+constexpr std::uint64_t range_serializable = 7;
+constexpr std::uint64_t list_serializable = 6;
+constexpr std::uint64_t member_list_linearizable = 1;
+constexpr std::uint64_t txn_success = 2;
+constexpr std::uint64_t txn_failure = 3;
+constexpr std::uint64_t operation_range = 1;
+constexpr std::uint64_t operation_txn = 4;
 
 /// Reads the wire format, because parsing would copy the keys and values.
 bool has_flag(std::string_view message, std::uint64_t number) {
@@ -26,21 +32,23 @@ bool has_flag(std::string_view message, std::uint64_t number) {
 }
 
 bool is_serializable_range(std::string_view range) {
-  return has_flag(range, pb::RangeRequest::kSerializableFieldNumber);
+  return has_flag(range, range_serializable);
 }
 
-bool has_only_serializable_ranges(std::string_view txn) {
+/// Returns whether each operation is a range that `accepts`, or a transaction of such within
+/// `max_nesting`. An operation of an unknown type, or of none, counts as a write.
+bool has_only_ranges(std::string_view txn, bool (*accepts)(std::string_view), int max_nesting) {
   etcd::wire_reader in{txn};
   while (in.next()) {
-    if (in.field() != pb::TxnRequest::kSuccessFieldNumber
-        && in.field() != pb::TxnRequest::kFailureFieldNumber)
+    if (in.field() != txn_success && in.field() != txn_failure)
       continue;
     etcd::wire_reader op{in.bytes()};
-    while (op.next())
-      if (op.field() != pb::RequestOp::kRequestRangeFieldNumber
-          || !is_serializable_range(op.bytes()))
-        return false;
-    if (op.failed())
+    const bool is_accepted = op.next()
+                             && (op.field() == operation_range
+                                   ? accepts(op.bytes())
+                                   : op.field() == operation_txn && max_nesting > 0
+                                       && has_only_ranges(op.bytes(), accepts, max_nesting - 1));
+    if (!is_accepted || op.next() || op.failed())
       return false;
   }
   return !in.failed();
@@ -113,9 +121,7 @@ bool is_read_only(rpc_method method, std::string_view request) {
   if (method != rpc_method::kv_txn)
     return never_writes(method);
   constexpr int max_nesting = 15;
-  pb::TxnRequest txn;
-  return txn.ParseFromArray(request.data(), static_cast<int>(request.size()))
-         && is_read_only_txn(txn, max_nesting);
+  return has_only_ranges(request, [](std::string_view) { return true; }, max_nesting);
 }
 
 bool needs_leader(rpc_method method, std::string_view request) {
@@ -123,11 +129,11 @@ bool needs_leader(rpc_method method, std::string_view request) {
   case rpc_method::kv_range:
     return !is_serializable_range(request);
   case rpc_method::keys_list:
-    return !has_flag(request, troupepb::ListRequest::kSerializableFieldNumber);
+    return !has_flag(request, list_serializable);
   case rpc_method::kv_txn:
-    return !has_only_serializable_ranges(request);
+    return !has_only_ranges(request, is_serializable_range, 0);
   case rpc_method::cluster_member_list:
-    return has_flag(request, pb::MemberListRequest::kLinearizableFieldNumber);
+    return has_flag(request, member_list_linearizable);
   default:
     return rule_of(method).leader == rpc_leader::leader_required;
   }

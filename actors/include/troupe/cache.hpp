@@ -39,8 +39,9 @@ public:
     std::shared_ptr<void> owner_;
   };
 
-  /// Waits until the keys are loaded, within the client's timeout. @throws kv::error
-  cache(const client& store, kv::key_range keys, const cache_options& options = {});
+  /// Waits until the keys are loaded, within the timeout. @throws kv::error
+  cache(const client& store, kv::key_range keys, const cache_options& options = {},
+        const kv::call_options& loading = {});
 
   /// These read from memory, by default at `revision()`, and return the revision that was read.
   /// @throws kv::error if the keys are not cached, or the revision is not in the history.
@@ -52,12 +53,13 @@ public:
   std::int64_t revision() const;
 
   /// Waits until `revision()` is at least `wanted`, which may be that of a write to any key.
-  /// Returns false after `timeout`.
-  bool wait_for(std::int64_t wanted, std::chrono::milliseconds timeout = kv::forever) const;
+  /// Returns false after `timeout` or a request to stop.
+  bool wait_for(std::int64_t wanted, std::chrono::milliseconds timeout = kv::forever,
+                const std::stop_token& stop = {}) const;
 
   /// Waits until the cache has every write that completed before this call, and returns its
-  /// revision. @throws kv::error after the client's timeout.
-  std::int64_t sync() const;
+  /// revision. @throws kv::error after the timeout.
+  std::int64_t sync(const kv::call_options& options = {}) const;
 
   /// Calls `on_change` with the current keys (`changes::reset`), and then with each change after
   /// the cache has applied it. A subscriber that falls behind the history gets another reset.
@@ -67,6 +69,7 @@ public:
 
   /// The same for an actor of this process, with the messages of `kv::follow` (see
   /// <troupe/client_actor.hpp>). It lasts until the actor exits or the cache is destroyed.
+  /// `troupe::client_shared` does not have it.
   kv::subscription_id notify(const caf::actor& subscriber) const;
 
 private:

@@ -1,14 +1,17 @@
 #pragma once
 
 #include <chrono>
+#include <concepts>
 #include <cstdint>
 #include <filesystem>
 #include <functional>
 #include <memory>
 #include <optional>
 #include <string>
+#include <troupe/admin.hpp>
 #include <troupe/coordination.hpp>
 #include <troupe/error.hpp>
+#include <troupe/future.hpp>
 #include <troupe/kv.hpp>
 #include <troupe/recipes.hpp>
 #include <troupe/txn.hpp>
@@ -40,22 +43,36 @@ struct client_options {
   std::filesystem::path ca_file = {};
   std::filesystem::path cert_file = {};
   std::filesystem::path key_file = {};
+  /// With several endpoints, reads, watches and renewals leave a member that sends nothing for this
+  /// long during a call. While only quiet watches are open, the client sends a health check every
+  /// 1.5 timeouts. 0 turns both off, and a hung member is then left after 16 s.
+  std::chrono::milliseconds silence_timeout{1000};
 };
 
 class client;
 
 namespace kv {
 
-/// The updates of a subscription, for a thread to wait on. While they are not read, the client
+/// The updates of a subscription. While they are not read, the client
 /// buffers about 1 MiB and then slows the server down. Destroying the object unsubscribes.
 template <class Update>
 class subscription {
 public:
   /// Waits for the next update. @throws error once the subscription has ended.
-  Update next();
+  Update next() {
+    return *next(forever);
+  }
+
+  /// The same, but a request to stop throws `error_code::canceled`. The subscription continues.
+  Update next(std::same_as<std::stop_token> auto stop) {
+    return *next(forever, stop);
+  }
 
   /// The same, but returns nothing after `timeout`.
-  std::optional<Update> next(std::chrono::milliseconds timeout);
+  std::optional<Update> next(std::chrono::milliseconds timeout, const std::stop_token& stop = {});
+
+  /// For one reader at a time. Canceling the future loses no update.
+  future<Update> async_next(const std::stop_token& stop = {});
 
   /// Ends the subscription, and with it a `next` in another thread.
   void cancel();
@@ -77,19 +94,32 @@ public:
   /// succeeded within its TTL. It never becomes true again.
   bool alive() const;
 
-  /// Waits until `alive()` is false. Returns false if it is still true after `timeout`.
-  bool wait_until_lost(std::chrono::milliseconds timeout = forever) const;
+  /// Waits until `alive()` is false. Returns false if it is still true after `timeout` or a request
+  /// to stop.
+  bool wait_until_lost(std::chrono::milliseconds timeout = forever,
+                       const std::stop_token& stop = {}) const;
+
+  /// Calls `callback` once, on a callback thread, when the lease is lost, or if it has been. It is
+  /// not called for `release` or `detach`, nor after the last copy is destroyed.
+  void on_lost(std::function<void(const error& reason)> callback) const;
 
   /// Stops the renewals and revokes the lease. @throws error, and the lease then expires.
-  void release();
+  void release(const call_options& options = {}) {
+    if (state_ != nullptr)
+      async_release(options).get();
+  }
+
+  future<done> async_release(const call_options& options = {});
+
+  /// Stops the renewals. The lease then expires, unless another client adopts it.
+  void detach();
 
 protected:
   friend class troupe::client;
   explicit lease(std::shared_ptr<clients::held_lease> state);
 
-  clients::held_lease& state() const {
-    return *state_;
-  }
+  /// @throws error if this object has been moved from.
+  clients::held_lease& state() const;
 
 private:
   std::shared_ptr<clients::held_lease> state_;
@@ -105,7 +135,11 @@ public:
   condition guard() const;
 
   /// Changes the value that an election's observers see. @throws error
-  void proclaim(std::string value);
+  void proclaim(std::string value, const call_options& options = {}) {
+    async_proclaim(std::move(value), options).get();
+  }
+
+  future<done> async_proclaim(std::string value, const call_options& options = {});
 
 protected:
   friend class troupe::client;
@@ -117,7 +151,12 @@ protected:
 class held_barrier : public held_lock {
 public:
   /// See `leave_barrier`. @throws error
-  bool leave(std::chrono::milliseconds max_wait = forever);
+  bool leave(std::chrono::milliseconds max_wait = forever, const call_options& options = {}) {
+    return async_leave(max_wait, options).get();
+  }
+
+  future<bool> async_leave(std::chrono::milliseconds max_wait = forever,
+                           const call_options& options = {});
 
 private:
   friend class troupe::client;
@@ -131,7 +170,12 @@ public:
   const entry& item() const;
 
   /// See `kv::acknowledge`. @throws error
-  void acknowledge(std::vector<operation> writes = {});
+  void acknowledge(std::vector<operation> writes = {}, const call_options& options = {}) {
+    async_acknowledge(std::move(writes), options).get();
+  }
+
+  future<done> async_acknowledge(std::vector<operation> writes = {},
+                                 const call_options& options = {});
 
 private:
   friend class troupe::client;
@@ -141,77 +185,124 @@ private:
 
 } // namespace kv
 
-/// The blocking face of the client API. Thread-safe. Copies share one connection, which lasts as
-/// long as any copy, subscription, lease or client actor does.
+/// A client of Troupe or etcd. Thread-safe. Copies share one connection, which lasts as long as any
+/// copy, future, subscription, lease or client actor does.
 ///
-/// Every call throws `kv::error` on failure. Do not call it from a scheduled actor, which must not
-/// block: use <troupe/client_actor.hpp> there.
+/// `async` and the `subscribe` with callbacks return at once. The other calls wait, and throw
+/// `kv::error` on failure. Do not make those from a scheduled actor, which must not block.
 class client {
 public:
   /// Returns a client that uses gRPC. It connects with the first call.
   /// @throws kv::error if there is no endpoint, or a TLS file cannot be used.
   static client connect(const client_options& options);
 
-  /// Runs any request that has a `result`, except those with a `ttl`, which return handles, and
-  /// `leave_barrier` and `acknowledge`, which are methods of those.
+  /// Starts any request, except `leave_barrier` and `acknowledge`, which are methods of handles.
+  /// Returns a `kv::future` of the request's `handle`, of a `kv::subscription` to its `update`, or
+  /// else of its `result`.
+  template <class Request>
+  auto async(Request request, const kv::call_options& options = {}) const {
+    if constexpr (requires { typename Request::handle; })
+      return start_hold(request, options, nullptr);
+    else if constexpr (requires { typename Request::update; })
+      return start_subscription(request, options);
+    else
+      return start_call(std::move(request), options);
+  }
+
+  /// The same with a callback, which takes a `kv::expected`. See `kv::future::then`.
+  template <class Request, class Callback>
+    requires(!std::convertible_to<Callback, kv::call_options>)
+  void async(Request request, Callback on_result, const kv::call_options& options = {}) const {
+    async(std::move(request), options).then(std::move(on_result));
+  }
+
+  /// The same, but waits.
   ///
   ///   store.call(kv::get{.key = "mode", .revision = 7})
   template <class Request>
-  typename Request::result call(const Request& request) const;
+  auto call(Request request, const kv::call_options& options = {}) const {
+    return async(std::move(request), options).get();
+  }
 
   /// Returns the revision of the write.
-  std::int64_t put(std::string key, std::string value, lease_id lease = {}) const;
+  std::int64_t put(std::string key, std::string value, lease_id lease = {},
+                   const kv::call_options& options = {}) const;
 
-  std::optional<kv::entry> get(std::string key) const;
+  std::optional<kv::entry> get(std::string key, const kv::call_options& options = {}) const;
 
   /// Calls `visit` for each key, in order. Reads page by page, all at one revision, and returns
-  /// that revision.
-  std::int64_t for_each(kv::key_range keys,
-                        const std::function<void(const kv::entry&)>& visit) const;
+  /// that revision. The timeout applies to each page.
+  std::int64_t for_each(kv::key_range keys, const std::function<void(const kv::entry&)>& visit,
+                        const kv::call_options& options = {}) const;
 
   /// Returns the number of deleted keys.
-  std::int64_t erase(kv::key_range keys) const;
+  std::int64_t erase(kv::key_range keys, const kv::call_options& options = {}) const;
 
-  kv::txn_result commit(const kv::txn& txn) const;
+  kv::txn_result commit(const kv::txn& txn, const kv::call_options& options = {}) const;
 
-  /// These return once the subscription is established, so it sees every later change.
-  kv::subscription<kv::changes> watch(kv::key_range keys, std::int64_t start_revision = 0) const;
-  kv::subscription<kv::changes> follow(kv::key_range keys) const;
+  /// These return once the subscription is established, so it sees every later change. The options
+  /// apply until then.
+  kv::subscription<kv::changes> watch(kv::key_range keys, std::int64_t start_revision = 0,
+                                      const kv::call_options& options = {}) const;
+  kv::subscription<kv::changes> follow(kv::key_range keys,
+                                       const kv::call_options& options = {}) const;
 
-  /// Starts any request that has an `update`.
+  /// The same for any request that has an `update`.
   template <class Request>
-  kv::subscription<typename Request::update> subscribe(const Request& request) const;
+  kv::subscription<typename Request::update> subscribe(const Request& request,
+                                                       const kv::call_options& options = {}) const {
+    return call(request, options);
+  }
 
-  [[nodiscard]] kv::lease grant(std::chrono::seconds ttl = kv::default_ttl) const;
+  /// Passes the updates to `on_update`, in order and on a callback thread, until the result is
+  /// destroyed. `on_end` is called if the subscription fails, is canceled, or `on_update` throws.
+  template <class Request>
+  [[nodiscard]] kv::subscription<typename Request::update>
+  subscribe(const Request& request, std::function<void(const typename Request::update&)> on_update,
+            std::function<void(const kv::error&)> on_end) const;
+
+  [[nodiscard]] kv::lease grant(std::chrono::seconds ttl = kv::default_ttl,
+                                const kv::call_options& options = {}) const;
+
+  /// Takes over an existing lease, as if `grant` had returned it.
+  [[nodiscard]] kv::lease adopt(lease_id lease, const kv::call_options& options = {}) const;
 
   /// Waits for a mutex. See `kv::lock`.
-  [[nodiscard]] kv::held_lock lock(std::string name,
-                                   std::chrono::seconds ttl = kv::default_ttl) const;
+  [[nodiscard]] kv::held_lock lock(std::string name, std::chrono::seconds ttl = kv::default_ttl,
+                                   const kv::call_options& options = {}) const;
 
   /// The same, but returns nothing if the mutex has another holder after `max_wait`.
-  [[nodiscard]] std::optional<kv::held_lock>
-  try_lock(std::string name, std::chrono::milliseconds max_wait = {},
-           std::chrono::seconds ttl = kv::default_ttl) const;
+  [[nodiscard]] std::optional<kv::held_lock> try_lock(std::string name,
+                                                      std::chrono::milliseconds max_wait = {},
+                                                      std::chrono::seconds ttl = kv::default_ttl,
+                                                      const kv::call_options& options = {}) const;
 
   /// Waits to lead an election. See `kv::campaign`.
   [[nodiscard]] kv::held_lock campaign(std::string name, std::string value,
-                                       std::chrono::seconds ttl = kv::default_ttl) const;
+                                       std::chrono::seconds ttl = kv::default_ttl,
+                                       const kv::call_options& options = {}) const;
 
-  /// Waits for any request of <troupe/recipes.hpp> that has a `handle`.
+  /// Waits for any request that has a `handle`.
   ///
   ///   const auto permit = store.acquire(kv::semaphore{.name = "uploads", .permits = 3});
   template <class Request>
-  [[nodiscard]] typename Request::handle acquire(const Request& request) const {
-    return hold(request, false).value();
+  [[nodiscard]] Request::handle acquire(const Request& request,
+                                        const kv::call_options& options = {}) const {
+    return call(request, options);
   }
 
   /// The same, but returns nothing if it still has to wait after `max_wait`, which replaces the
   /// request's.
   template <class Request>
   [[nodiscard]] std::optional<typename Request::handle>
-  try_acquire(Request request, std::chrono::milliseconds max_wait) const {
+  try_acquire(Request request, std::chrono::milliseconds max_wait,
+              const kv::call_options& options = {}) const {
     request.max_wait = max_wait;
-    return hold(request, true);
+    bool is_contended = false;
+    auto held = start_hold(request, options, &is_contended).result();
+    if (!held && !is_contended)
+      throw kv::error{held.error()};
+    return held ? std::optional{*std::move(held)} : std::nullopt;
   }
 
 private:
@@ -219,7 +310,15 @@ private:
   explicit client(std::shared_ptr<clients::client_runtime> runtime);
 
   template <class Request>
-  std::optional<typename Request::handle> hold(const Request& request, bool is_try) const;
+  kv::future<typename Request::result> start_call(Request request,
+                                                  const kv::call_options& options) const;
+  template <class Request>
+  kv::future<kv::subscription<typename Request::update>>
+  start_subscription(const Request& request, const kv::call_options& options) const;
+  /// Taking the result sets `*is_contended`, unless that is null.
+  template <class Request>
+  kv::future<typename Request::handle>
+  start_hold(const Request& request, const kv::call_options& options, bool* is_contended) const;
 
   std::shared_ptr<clients::client_runtime> runtime_;
 };

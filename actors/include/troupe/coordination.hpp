@@ -7,10 +7,14 @@
 #include <string>
 #include <troupe/kv.hpp>
 #include <troupe/txn.hpp>
+#include <vector>
 
 /// Requests for leases, locks, elections and barriers. They use the same keys as etcd's
 /// concurrency and recipes packages, so they work together with its clients.
 namespace troupe::kv {
+
+class lease;
+class held_lock;
 
 inline constexpr std::chrono::seconds default_ttl{10};
 
@@ -20,10 +24,44 @@ struct granted {
   std::chrono::seconds ttl{0};
 };
 
+/// Creates a lease that the client does not renew, so its keys expire after the TTL.
+struct create_lease {
+  using result = granted;
+
+  std::chrono::seconds ttl = default_ttl;
+};
+
+/// Restarts the TTL of a lease, once.
+struct renew_lease {
+  using result = granted;
+
+  lease_id lease = {};
+};
+
+struct lease_status {
+  /// Rounded down.
+  std::chrono::seconds remaining{0};
+  std::chrono::seconds ttl{0};
+  std::vector<std::string> keys = {};
+};
+
+/// Fails with `error_code::lease_not_found` if the lease has ended.
+struct get_lease {
+  using result = lease_status;
+
+  lease_id lease = {};
+  bool with_keys = false;
+};
+
+struct list_leases {
+  using result = std::vector<lease_id>;
+};
+
 /// Creates a lease, which the client keeps alive until it is released or lost. If the program dies,
 /// the lease expires after its TTL.
 struct grant {
   using result = granted;
+  using handle = kv::lease;
 
   std::chrono::seconds ttl = default_ttl;
   /// If renewals fail, the lease is reported as lost this long before it can expire, so that its
@@ -32,6 +70,8 @@ struct grant {
   /// If set, each renewal waits until this returns true, so that a program that hangs loses its
   /// lease. It is called on the client's thread, and must not block.
   std::function<bool()> may_renew = {};
+  /// If set, the client adopts this lease in place of creating one, and ignores `ttl`.
+  lease_id lease = {};
 };
 
 /// Revokes a lease and deletes its keys. For the lease of a lock or a campaign, this unlocks or
@@ -40,11 +80,13 @@ struct release {
   using result = done;
 
   lease_id lease = {};
+  /// Set this instead to release a lock or campaign on an existing lease, which then continues.
+  std::string key = {};
 };
 
 /// A lock that is held, or an election that is won.
 struct acquired {
-  /// A lease of its own, which the client keeps alive.
+  /// The lease of the key, which the client keeps alive.
   lease_id lease = {};
   std::string key = {};
   /// Greater than the token of every earlier holder that this one excludes. A holder can lose the
@@ -66,21 +108,28 @@ struct acquired {
 /// Waits for a mutex. Contenders get it in the order of their arrival. It is not reentrant.
 struct lock {
   using result = acquired;
+  using handle = held_lock;
 
   std::string name = {};
   std::chrono::seconds ttl = default_ttl;
   /// The request fails with `error_code::timeout` if the lock has another holder after this time.
   std::chrono::milliseconds max_wait = forever;
+  /// If set, the lock uses this lease in place of its own, and ends with it. The client renews the
+  /// lease while the lock waits or is held. Unlocking does not revoke it.
+  lease_id lease = {};
 };
 
 /// Waits to lead an election: a lock whose holder publishes a value.
 struct campaign {
   using result = acquired;
+  using handle = held_lock;
 
   std::string name = {};
   std::string value = {};
   std::chrono::seconds ttl = default_ttl;
   std::chrono::milliseconds max_wait = forever;
+  /// See `lock`.
+  lease_id lease = {};
 };
 
 /// Changes the leader's value. Fails with `error_code::lock_lost` if the caller does not lead.

@@ -13,7 +13,7 @@ enum class error_code : std::uint8_t {
   /// No member could be reached, or the cluster has no leader.
   unavailable,
   timeout,
-  /// The caller ended the subscription.
+  /// The caller ended the call or the subscription.
   canceled,
   /// The request or the client's options are not valid.
   invalid_argument,
@@ -39,6 +39,9 @@ enum class error_code : std::uint8_t {
   actor_not_found,
   /// The actor's interface lacks a message of the caller's, or defines it differently.
   wrong_interface,
+  /// The user or role does not exist, or exists already.
+  not_found,
+  already_exists,
 };
 
 /// What became of a failed request.

@@ -12,8 +12,8 @@
 #include <utility>
 #include <vector>
 
-/// The requests and results of the client API. Both faces use them: `troupe::client` blocks, and
-/// `troupe::client_actor` takes them as messages. A request names its result as `result`. Keys and
+/// The requests and results of the client API. `troupe::client` takes them as arguments, and
+/// `troupe::client_actor` as messages. A request names its result as `result`. Keys and
 /// values are arbitrary bytes.
 namespace troupe::kv {
 
@@ -199,6 +199,8 @@ struct member {
   std::vector<std::string> peer_urls = {};
   std::vector<std::string> client_urls = {};
   bool learner = false;
+
+  friend bool operator==(const member&, const member&) = default;
 };
 
 struct cluster_status {

@@ -13,7 +13,6 @@
 /// is the type that `client::acquire` returns.
 namespace troupe::kv {
 
-class held_lock;
 class held_barrier;
 class held_item;
 

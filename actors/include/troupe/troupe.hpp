@@ -5,12 +5,14 @@
 
 #include "actors/watch/subscription.hpp"
 
+#include <troupe/admin.hpp>
 #include <troupe/cache.hpp>
 #include <troupe/client.hpp>
 #include <troupe/client_actor.hpp>
 #include <troupe/cluster.hpp>
 #include <troupe/coordination.hpp>
 #include <troupe/error.hpp>
+#include <troupe/future.hpp>
 #include <troupe/kv.hpp>
 #include <troupe/log.hpp>
 #include <troupe/mesh.hpp>

@@ -49,7 +49,7 @@ private:
   witness_target target_;
   const cluster_id own_cluster_;
   const std::chrono::milliseconds election_timeout_;
-  const std::shared_ptr<clients::event_loop> loop_ = clients::make_thread_loop();
+  const std::shared_ptr<clients::io_loop> loop_ = clients::make_thread_loop();
   std::mutex mutex_; // guards `queued_`; the members after that belong to the loop
   std::optional<witness_request> queued_;
   response_handler respond_;

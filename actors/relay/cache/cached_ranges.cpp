@@ -86,11 +86,10 @@ bool cached_ranges::has_free_load() const {
 std::uint64_t cached_ranges::start_load(const mvcc::key_range& keys, std::int64_t limit,
                                         cache_calls& out) {
   auto wanted = with_overlapping(keys);
-  etcdserverpb::RangeRequest request;
-  request.set_key(wanted.begin);
-  request.set_range_end(wanted.end.value_or(std::string(1, '\0')));
-  running_load load{std::move(wanted), clients::range_pager{request}, revision_};
-  request = load.pager.request();
+  kv::range range{wanted.begin};
+  range.keys.range_end = wanted.end.value_or(std::string(1, '\0'));
+  running_load load{std::move(wanted), clients::range_pager{range}, revision_};
+  auto request = clients::generated<etcdserverpb::RangeRequest>(load.pager.request());
   if (limit > 0)
     request.set_limit(std::min(limit, request.limit()));
   counters_->loads.add();
@@ -129,7 +128,7 @@ void cached_ranges::on_page(std::uint64_t id, etcdserverpb::RangeResponse* page,
   if (load.pager.done())
     install(found, now);
   else
-    out.pages.push_back({id, load.pager.request()});
+    out.pages.push_back({id, clients::generated<etcdserverpb::RangeRequest>(load.pager.request())});
 }
 
 void cached_ranges::install(load_map::iterator load, time_point now) {

@@ -26,6 +26,11 @@ std::size_t heap_of(const blob& bytes) {
   return shared_string_bytes + allocation_of(bytes.size());
 }
 
+mvcc::key_value take_entry(kv::entry& x) {
+  return {std::move(x.key), std::move(x.value), x.create_revision,
+          x.mod_revision,   x.version,          x.lease};
+}
+
 } // namespace
 
 mvcc::key_value take_key_value(mvccpb::KeyValue& kv) {
@@ -37,19 +42,19 @@ mvcc::key_value take_key_value(mvccpb::KeyValue& kv) {
           .lease = lease_id{kv.lease()}};
 }
 
-event_list take_events(etcdserverpb::WatchResponse& response) {
+event_list take_events(clients::wire::watch_response& response) {
   event_list result;
-  result.reserve(static_cast<std::size_t>(response.events_size()));
-  for (auto& source : *response.mutable_events()) {
+  result.reserve(response.events.size());
+  for (auto& source : response.events) {
     auto& event = result.emplace_back();
     auto& change = event.change;
-    if (source.type() == mvccpb::Event::DELETE)
+    if (source.deleted)
       change.kind = mvcc::event::type::deletion;
-    change.kv = take_key_value(*source.mutable_kv());
+    change.kv = take_entry(source.current);
     change.at.main = change.kv.mod_revision;
     event.encoded_with_previous = event.encoded = watch::encode_event(change);
-    if (source.has_prev_kv()) {
-      event.previous = take_key_value(*source.mutable_prev_kv());
+    if (source.previous) {
+      event.previous = take_entry(*source.previous);
       event.encoded_with_previous = watch::encode_event(change, &*event.previous);
     }
   }

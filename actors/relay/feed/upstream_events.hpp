@@ -1,7 +1,7 @@
 #pragma once
 
+#include "actors/client/transport/call_of.hpp"
 #include "actors/watch/event_batch.hpp"
-#include "messages/proto/rpc.pb.h"
 #include "storage/mvcc/key_range.hpp"
 
 #include <cstddef>
@@ -24,7 +24,7 @@ struct upstream_range {
 mvcc::key_value take_key_value(mvccpb::KeyValue& kv);
 
 /// Converts the events of a response, and takes their keys and values.
-event_list take_events(etcdserverpb::WatchResponse& response);
+event_list take_events(clients::wire::watch_response& response);
 
 /// Sets each event's sub revision to its position within its transaction.
 void number_events(event_list& events);

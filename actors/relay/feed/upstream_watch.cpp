@@ -61,20 +61,20 @@ void upstream_watch::advance_all(std::int64_t through) {
 }
 
 void upstream_watch::open() {
-  std::vector<etcdserverpb::WatchCreateRequest> requests;
+  std::vector<clients::wire::watch_request> requests;
   for (const auto& [keys, first, previous] : ranges_) {
     auto& request = requests.emplace_back();
-    request.set_key(request_key_of(keys));
+    request.keys.key = request_key_of(keys);
     if (!keys.single())
-      request.set_range_end(keys.end.value_or(std::string(1, '\0')));
-    request.set_start_revision(first);
-    request.set_prev_kv(previous);
-    request.mutable_filters()->Add(watch::no_skips_filter);
-    request.set_fragment(fragments_ == fragments::on);
+      request.keys.range_end = keys.end.value_or(std::string(1, '\0'));
+    request.start_revision = first;
+    request.with_previous = previous;
+    request.filters = {watch::no_skips_filter};
+    request.fragment = fragments_ == fragments::on;
   }
   watch_ = clients::start_watches(
     upstream_, std::move(requests),
-    {.on_response = [this](etcdserverpb::WatchResponse&& response) { on_response(response); },
+    {.on_response = [this](clients::wire::watch_response&& response) { on_response(response); },
      .on_end = [this](const auto& status, const auto& canceled) { on_end(status, canceled); },
      .on_created = [this](const auto& header) { on_created(header); },
      .on_interrupted =
@@ -123,20 +123,21 @@ void upstream_watch::mark_down(std::string reason) {
   verification_.reset();
 }
 
-void upstream_watch::on_created(const etcdserverpb::ResponseHeader& header) {
+void upstream_watch::on_created(const clients::wire::response_header& header) {
   watch_->pause();
-  verification_ = monitor_.on_watch_created(header);
-  member_ = header.member_id();
+  verification_ =
+    monitor_.on_watch_created(clients::generated<etcdserverpb::ResponseHeader>(header));
+  member_ = header.member;
   stalled_since_.reset();
   notify({.created = true, .reconnected = std::exchange(was_created_, true)});
 }
 
-void upstream_watch::on_response(etcdserverpb::WatchResponse& response) {
+void upstream_watch::on_response(clients::wire::watch_response& response) {
   auto events = take_events(response);
-  const auto through = events.empty() ? response.header().revision() : events.back().change.at.main;
+  const auto through = events.empty() ? response.header.revision : events.back().change.at.main;
   if (through <= through_)
     return;
-  const auto range = ranges_.size() > 1 ? static_cast<std::size_t>(response.watch_id()) : 0;
+  const auto range = ranges_.size() > 1 ? static_cast<std::size_t>(response.watch_id) : 0;
   if (!events.empty())
     ranges_.at(range).first = through + 1;
   advance_all(events.empty() ? through : 0);
@@ -146,7 +147,8 @@ void upstream_watch::on_response(etcdserverpb::WatchResponse& response) {
   const bool is_unproven = events.empty() && watch_->has_unordered_progress();
   if (events.empty() || through_ >= progress_target_)
     next_progress_request_ = time_point::min();
-  monitor_.on_watch_response(response.header(), events);
+  monitor_.on_watch_response(clients::generated<etcdserverpb::ResponseHeader>(response.header),
+                             events);
   if (ranges_.size() == 1)
     choose_fragments(events);
   notify(
@@ -154,15 +156,15 @@ void upstream_watch::on_response(etcdserverpb::WatchResponse& response) {
 }
 
 void upstream_watch::on_end(const clients::call_status& status,
-                            const etcdserverpb::WatchResponse& canceled) {
-  const auto compact_revision = canceled.compact_revision();
+                            const clients::wire::watch_response& canceled) {
+  const auto compact_revision = canceled.compact_revision;
   if (compact_revision > through_ + 1) {
     close("revision " + std::to_string(through_ + 1) + " has been compacted", {});
     advance_all(compact_revision - 1);
     notify({.compact_revision = compact_revision});
     return;
   }
-  close("the upstream refused it: " + (status.ok() ? canceled.cancel_reason() : status.message),
+  close("the upstream refused it: " + (status.ok() ? canceled.cancel_reason : status.message),
         refusal_delay);
   notify({});
 }

@@ -76,9 +76,9 @@ private:
   void close(std::string reason, std::chrono::nanoseconds delay);
   void choose_fragments(const event_list& events);
   void mark_down(std::string reason);
-  void on_created(const etcdserverpb::ResponseHeader& header);
-  void on_response(etcdserverpb::WatchResponse& response);
-  void on_end(const clients::call_status& status, const etcdserverpb::WatchResponse& canceled);
+  void on_created(const clients::wire::response_header& header);
+  void on_response(clients::wire::watch_response& response);
+  void on_end(const clients::call_status& status, const clients::wire::watch_response& canceled);
   void notify(update news) const;
 
   clients::connection& upstream_;

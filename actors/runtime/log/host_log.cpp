@@ -170,7 +170,9 @@ void disable_log() {
 }
 
 void capture_dependency_logs() {
+#ifndef TROUPE_SHARED_CLIENT
   log::take_over_from_protobuf();
+#endif
 }
 
 } // namespace troupe

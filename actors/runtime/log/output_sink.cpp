@@ -11,11 +11,14 @@
 #include <sys/stat.h>
 #include <syslog.h>
 #include <system_error>
+
+#ifndef TROUPE_SHARED_CLIENT
 #include <systemd/sd-daemon.h>
 
 // Otherwise every journal entry would name this file as its source.
 #define SD_JOURNAL_SUPPRESS_LOCATION
 #include <systemd/sd-journal.h>
+#endif
 
 namespace troupe::log {
 
@@ -59,6 +62,9 @@ sink open_standard_stream(int descriptor, bool may_color) {
 }
 
 sink open_journal() {
+#ifdef TROUPE_SHARED_CLIENT
+  throw std::runtime_error("log output systemd/journal: the shared client lacks it; use stderr");
+#else
   if (sd_booted() <= 0)
     throw std::runtime_error("log output systemd/journal: this system does not run systemd");
   return [](const line& next) {
@@ -67,6 +73,7 @@ sink open_journal() {
                            "SYSLOG_IDENTIFIER=troupe", nullptr)
            == 0;
   };
+#endif
 }
 
 line_writer open_plain_file(const std::string& path) {

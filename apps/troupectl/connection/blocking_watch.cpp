@@ -8,9 +8,17 @@ blocking_watch::blocking_watch(client& to, const pb::WatchCreateRequest& request
                                std::function<void(const std::string&)> on_waiting,
                                std::size_t max_queued_bytes)
     : client_{to}, on_waiting_{std::move(on_waiting)}, max_queued_bytes_{max_queued_bytes} {
+  clients::wire::watch_request wanted{request.key(),
+                                      request.start_revision(),
+                                      request.progress_notify(),
+                                      {request.filters().begin(), request.filters().end()},
+                                      request.prev_kv(),
+                                      request.watch_id(),
+                                      request.fragment()};
+  wanted.keys.range_end = request.range_end();
   client_.on_loop([&](clients::connection& connection) {
     watch_ = clients::start_watch(
-      connection, request,
+      connection, wanted,
       {.on_response = std::bind_front(&blocking_watch::on_response, this),
        .on_end = std::bind_front(&blocking_watch::on_end, this),
        .on_interrupted = std::bind_front(&blocking_watch::on_interrupted, this)},
@@ -22,7 +30,8 @@ blocking_watch::~blocking_watch() {
   client_.on_loop([this](clients::connection&) { watch_.reset(); });
 }
 
-void blocking_watch::on_response(pb::WatchResponse&& response) {
+void blocking_watch::on_response(const clients::wire::watch_response& received) {
+  auto response = clients::generated<pb::WatchResponse>(received);
   const std::lock_guard lock{mutex_};
   queued_bytes_ += response.ByteSizeLong();
   queue_.push_back(std::move(response));
@@ -31,10 +40,11 @@ void blocking_watch::on_response(pb::WatchResponse&& response) {
   changed_.notify_all();
 }
 
-void blocking_watch::on_end(const clients::call_status& status, const pb::WatchResponse& canceled) {
+void blocking_watch::on_end(const clients::call_status& status,
+                            const clients::wire::watch_response& canceled) {
   const std::lock_guard lock{mutex_};
   if (status.ok())
-    queue_.push_back(canceled);
+    queue_.push_back(clients::generated<pb::WatchResponse>(canceled));
   result_ = status;
   changed_.notify_all();
 }

@@ -37,8 +37,8 @@ public:
 
 private:
   // These run on the loop.
-  void on_response(pb::WatchResponse&& response);
-  void on_end(const clients::call_status& status, const pb::WatchResponse& canceled);
+  void on_response(const clients::wire::watch_response& response);
+  void on_end(const clients::call_status& status, const clients::wire::watch_response& canceled);
   void on_interrupted(const clients::call_status& status);
 
   client& client_;

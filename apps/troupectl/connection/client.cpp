@@ -67,7 +67,7 @@ private:
 
 } // namespace
 
-const std::shared_ptr<clients::event_loop>& lazy_loop::get() {
+const std::shared_ptr<clients::io_loop>& lazy_loop::get() {
   std::call_once(started_, [this] { loop_ = clients::make_thread_loop(); });
   return loop_;
 }
@@ -137,7 +137,7 @@ struct client::impl {
   }
 
   const client_options options;
-  const std::shared_ptr<clients::event_loop> loop;
+  const std::shared_ptr<clients::io_loop> loop;
   std::atomic<bool> has_connected = false;
   std::once_flag logged_unreachable;
 

@@ -29,11 +29,11 @@ using clients::auth_session;
 /// Thread-safe.
 class lazy_loop {
 public:
-  const std::shared_ptr<clients::event_loop>& get();
+  const std::shared_ptr<clients::io_loop>& get();
 
 private:
   std::once_flag started_;
-  std::shared_ptr<clients::event_loop> loop_;
+  std::shared_ptr<clients::io_loop> loop_;
 };
 
 struct client_options {

@@ -1,4 +1,3 @@
-#include "actors/client/api/proto_mapping.hpp"
 #include "actors/mesh/directory.hpp"
 #include "actors/mesh/reminder_key.hpp"
 #include "actors/runtime/text/count_text.hpp"
@@ -45,8 +44,13 @@ meshes::directory read_mesh(context& it, const std::string& prefix) {
   range_pages pages{it.client(), {keys.range().key, keys.range().range_end}};
   kv::changes all;
   for (pb::RangeResponse page; pages.next(page);)
-    for (auto& pair : *page.mutable_kvs())
-      all.events.push_back({.current = clients::entry_of(pair)});
+    for (const auto& pair : page.kvs())
+      all.events.push_back({.current = {pair.key(),
+                                        pair.value(),
+                                        pair.create_revision(),
+                                        pair.mod_revision(),
+                                        pair.version(),
+                                        {pair.lease()}}});
   keys.apply(all);
   return keys;
 }

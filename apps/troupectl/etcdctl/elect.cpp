@@ -29,17 +29,18 @@ int observe(context& it) {
     client.cancel();
     runner.finish({});
   });
-  const auto print = [&](const pb::RangeResponse& leader) {
-    if (leader.kvs().empty())
+  const auto print = [&](const clients::wire::range_response& leader) {
+    if (leader.entries.empty())
       return;
     runner.post([&, leader] {
-      display.get(leader);
+      display.get(clients::generated<pb::RangeResponse>(leader));
       it.out.flush();
     });
   };
   try {
     // The observer would wait forever for a cluster that cannot be reached.
-    client.call(clients::first_in_queue(it.arguments[0]), client::no_timeout);
+    client.call(clients::generated<pb::RangeRequest>(clients::first_in_queue(it.arguments[0])),
+                client::no_timeout);
     const auto result = runner.run(client, [&](clients::connection& to) {
       return clients::observe_queue(to, it.arguments[0], print,
                                     [&](const auto& status) { runner.finish(status); });

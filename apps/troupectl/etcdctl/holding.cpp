@@ -128,7 +128,7 @@ pb::RangeResponse holding::read_key() {
 }
 
 bool holding::release() {
-  return client_.call(clients::leave_queue(entry_)).succeeded();
+  return client_.call(clients::generated<pb::TxnRequest>(clients::leave_queue(entry_))).succeeded();
 }
 
 } // namespace troupe::ctl

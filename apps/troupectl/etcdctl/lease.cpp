@@ -89,9 +89,9 @@ int lease_keep_alive(context& it) {
   auto& display = it.display();
   const bool once = it.flags().boolean("once");
   operation_runner runner;
-  const auto print = [&](const pb::LeaseKeepAliveResponse& response) {
+  const auto print = [&](const clients::wire::lease_response& response) {
     runner.post([&, response] {
-      display.keep_alive(response);
+      display.keep_alive(clients::generated<pb::LeaseKeepAliveResponse>(response));
       it.out.flush();
     });
   };

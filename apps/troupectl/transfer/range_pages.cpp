@@ -9,12 +9,9 @@ namespace {
 /// Holds the largest key and value that a server accepts.
 constexpr int greatest_answer = 129 << 20;
 
-pb::RangeRequest request_for(const paged_range& wanted) {
-  pb::RangeRequest request;
-  request.set_key(wanted.key);
-  request.set_range_end(wanted.end);
-  request.set_revision(wanted.revision);
-  request.set_keys_only(wanted.keys_only);
+kv::range request_for(const paged_range& wanted) {
+  kv::range request{.keys = wanted.key, .revision = wanted.revision, .keys_only = wanted.keys_only};
+  request.keys.range_end = wanted.end;
   return request;
 }
 
@@ -36,7 +33,7 @@ range_pages::range_pages(client& from, const paged_range& wanted)
 pb::RangeResponse range_pages::read() {
   for (;;) {
     try {
-      return from_.call(pager_.request());
+      return from_.call(clients::generated<pb::RangeRequest>(pager_.request()));
     } catch (const call_failed& error) {
       if (!pager_.shrink_after(static_cast<grpc_code>(error.status)))
         throw;

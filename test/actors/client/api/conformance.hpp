@@ -32,8 +32,11 @@ std::size_t member_count();
 /// Kills all servers, restarts them, and waits until they accept writes.
 void restart_servers();
 
-/// Puts a key with a new lease that is never renewed or revoked.
-void abandon_lease_with_key(const std::string& key, std::chrono::seconds ttl);
+/// Has the driver pause ('p'), continue ('c'), or kill and restart ('k') a server process.
+void control_server(char action, std::size_t member);
+
+/// Polls until the condition holds. Returns false after `deadline`.
+bool eventually(const std::function<bool()>& condition);
 
 class suite : public testing::Test {
 protected:

@@ -138,15 +138,4 @@ TEST_F(actors, exit_returns_a_claimed_item_unless_an_acknowledgement_was_sent) {
 
 } // namespace
 
-void abandon_lease_with_key(const std::string& key, std::chrono::seconds ttl) {
-  const auto store = connect();
-  caf::actor_system_config config;
-  caf::actor_system system{config};
-  caf::scoped_actor self{system};
-  const auto handle = spawn_client(system, store);
-  store.put(key, "", ask<kv::granted>(self, handle, kv::grant{ttl}).id);
-  self->send_exit(handle, caf::exit_reason::user_shutdown);
-  receive<kv::lease_lost>(self);
-}
-
 } // namespace troupe::conformance

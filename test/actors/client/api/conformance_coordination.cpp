@@ -16,7 +16,7 @@ TEST_F(leases, outlive_their_ttl_while_held) {
   auto held = store.grant(5s);
   store.put(key("held"), "", held.id());
   auto watch = store.watch(kv::prefix(key()));
-  abandon_lease_with_key(key("abandoned"), 6s);
+  store.put(key("abandoned"), "", store.call(kv::create_lease{6s}).id);
   std::vector<kv::event> deletions;
   while (deletions.empty())
     std::ranges::copy_if(read_events(watch, 1), std::back_inserter(deletions), &kv::event::deleted);

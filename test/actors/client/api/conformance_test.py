@@ -4,6 +4,7 @@ import argparse
 import contextlib
 import os
 import pathlib
+import signal
 import socket
 import subprocess
 import sys
@@ -36,6 +37,20 @@ def start_servers(options, directory, stack):
     return servers, environment
 
 
+def carry_out(action, servers, server):
+    """See control_server in conformance.hpp. The action "r" kills and restarts all processes."""
+    if action == "r":
+        for each in servers:
+            each.kill()
+        Cluster(servers).start()
+    elif action == "k":
+        server.kill()
+        server.start()
+        server.wait_ready()
+    else:
+        server.signal(signal.SIGSTOP if action == "p" else signal.SIGCONT)
+
+
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("suite")
@@ -56,10 +71,8 @@ def main():
         suite = subprocess.Popen([options.suite, *suite_flags], env=environment, pass_fds=[suite_end.fileno()])
         stack.callback(suite.kill)
         suite_end.close()
-        while control.recv(1):  # Each byte asks for a crash and restart of all processes.
-            for server in servers:
-                server.kill()
-            Cluster(servers).start()
+        while command := control.recv(2, socket.MSG_WAITALL):
+            carry_out(chr(command[0]), servers, servers[command[1]])
             control.sendall(b"k")
         return suite.wait()
 

@@ -55,7 +55,7 @@ TEST(abandoned_leases, wait_one_second_in_total_while_the_cluster_does_not_respo
   client_runtime runtime{std::move(parts), {}};
   int returned = 0;
   const auto abandon = [&] {
-    runtime.abandon(runtime.new_id(), lease_id{7}, [&](const auto&) { ++returned; });
+    runtime.abandon(runtime.new_id(), {lease_id{7}}, [&](const auto&) { ++returned; });
     loop->run();
   };
   abandon();
@@ -72,6 +72,41 @@ TEST(abandoned_leases, wait_one_second_in_total_while_the_cluster_does_not_respo
   calls.back()->respond(pb::LeaseRevokeResponse{});
   loop->run();
   EXPECT_EQ(returned, 3);
+}
+
+TEST(lock_on_existing_lease, revokes_its_own_lease_and_deletes_its_key_until_that_succeeds) {
+  const auto loop = std::make_shared<fake::manual_loop>();
+  auto transport = std::make_unique<fake::scripted_channel>(*loop);
+  const auto& member = *transport;
+  backend parts{.loop = loop};
+  parts.channels.push_back(std::move(transport));
+  client_runtime runtime{std::move(parts), {}};
+  const auto last = [&] -> auto& {
+    loop->run();
+    return *member.calls.back();
+  };
+  const auto id = runtime.new_id();
+  runtime.hold(id, kv::campaign{.name = "e", .lease = {5}},
+               {[](const auto&, const auto&) { FAIL(); }, [](time_point) {}, [](auto&&...) {}});
+  loop->run();
+  member.streams.at(0)->respond(test::parse<pb::LeaseKeepAliveResponse>("ID: 5 TTL: 60"));
+  last().respond(test::parse<pb::LeaseGrantResponse>("ID: 7 TTL: 60"));
+  EXPECT_EQ(last().request<pb::TxnRequest>().success(0).request_put().lease(), 7);
+
+  // The attempt to join has no response, so it may be applied at any later time.
+  runtime.abandon(id, {}, [](const auto&) {});
+  for (const bool succeeds : {false, true}) {
+    ASSERT_EQ(last().headers.method, rpc_method::lease_revoke);
+    EXPECT_EQ(last().request<pb::LeaseRevokeRequest>().id(), 7);
+    last().respond(pb::LeaseRevokeResponse{});
+    EXPECT_EQ(last().request<pb::DeleteRangeRequest>().key(), "e/7");
+    if (succeeds)
+      last().respond(pb::DeleteRangeResponse{});
+    else
+      last().end(fake::broken_connection());
+    loop->advance(2s);
+  }
+  EXPECT_FALSE(last().is_open());
 }
 
 TEST_F(holder, counts_the_ttl_from_the_request_and_reports_the_loss_by_then) {
@@ -171,9 +206,9 @@ TEST_F(holder, revokes_its_lease_before_it_reports_a_refused_lock) {
 }
 
 TEST_F(holder, write_with_an_unknown_outcome_is_reported_and_not_repeated) {
-  const auto put = start(on, kv::put{"key", "value"}, [this](result_or_error<kv::put_result>&& it) {
-    end = std::get<kv::error>(it);
-  });
+  const auto put = start<kv::put_result>(
+    on, unary::rpc_of(kv::put{"key", "value"}),
+    [this](result_or_error<kv::put_result>&& it) { end = std::get<kv::error>(it); });
   cluster.loop->run();
   last_call().end(fake::broken_connection());
   cluster.loop->advance(1min);

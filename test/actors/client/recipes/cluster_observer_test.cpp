@@ -44,10 +44,11 @@ protected:
   void observe() {
     running = observe_cluster(
       client, 1s,
-      [this](const cluster_view& view) {
-        auto text = "leader " + std::to_string(view.leader) + " term " + std::to_string(view.term);
+      [this](const kv::cluster_status& view) {
+        auto text =
+          "leader " + std::to_string(view.leader.value) + " term " + std::to_string(view.term);
         for (const auto& member : view.members)
-          text += " m" + std::to_string(member.id());
+          text += " m" + std::to_string(member.id.value);
         views.push_back(text);
         if (stops_on_change)
           running.reset();

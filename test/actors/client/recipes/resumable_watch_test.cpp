@@ -10,29 +10,26 @@ protected:
 
   void start(std::int64_t revision, call_options options = {},
              requested_progress progress = requested_progress::verified) {
-    pb::WatchCreateRequest request;
-    request.set_key("k");
-    request.set_start_revision(revision);
-    watch =
-      start_watch(client, request,
-                  {.on_response = [this](const pb::WatchResponse& response) { record(response); },
-                   .on_end =
-                     [this](const call_status& status, const pb::WatchResponse& canceled) {
-                       note("end " + status.message + canceled.cancel_reason());
-                       last_cancel = canceled;
-                     },
-                   .on_created = [this](const auto&) { note("created", false); },
-                   .on_interrupted = [this](const auto&) { note("interrupted", false); }},
-                  std::move(options), progress);
+    const wire::watch_request request{"k", revision};
+    watch = start_watch(
+      client, request,
+      {.on_response = [this](const wire::watch_response& response) { record(response); },
+       .on_end =
+         [this](const call_status& status, const wire::watch_response& canceled) {
+           note("end " + status.message + canceled.cancel_reason);
+           last_cancel = canceled;
+         },
+       .on_created = [this](const auto&) { note("created", false); },
+       .on_interrupted = [this](const auto&) { note("interrupted", false); }},
+      std::move(options), progress);
   }
 
-  void record(const pb::WatchResponse& response) {
-    EXPECT_FALSE(response.fragment());
+  void record(const wire::watch_response& response) {
+    EXPECT_FALSE(response.fragment);
     std::string text = "events";
-    for (const auto& event : response.events())
-      text += " " + std::to_string(event.kv().mod_revision());
-    note(response.events().empty() ? "progress " + std::to_string(response.header().revision())
-                                   : text);
+    for (const auto& event : response.events)
+      text += " " + std::to_string(event.current.mod_revision);
+    note(response.events.empty() ? "progress " + std::to_string(response.header.revision) : text);
   }
 
   void note(const std::string& text, bool is_delivery = true) {
@@ -75,7 +72,7 @@ protected:
 
   std::vector<std::string> seen, notices;
   std::string destroy_on;
-  pb::WatchResponse last_cancel;
+  wire::watch_response last_cancel;
   std::unique_ptr<resumable_watch> watch;
 };
 
@@ -289,7 +286,7 @@ TEST_F(resumable_watch_test, ends_on_compaction) {
   send("canceled: true compact_revision: 7");
   loop.advance(5s);
   EXPECT_THAT(seen, ElementsAre("end "));
-  EXPECT_EQ(last_cancel.compact_revision(), 7);
+  EXPECT_EQ(last_cancel.compact_revision, 7);
   EXPECT_THAT(streams(), IsEmpty());
   watch->pause();
   watch->request_progress();
@@ -394,13 +391,11 @@ TEST_F(watch_with_user_test, does_not_replace_token_of_caller) {
 }
 
 TEST_F(resumable_watch_test, watches_on_one_stream_resume_from_their_own_positions) {
-  std::vector<pb::WatchCreateRequest> requests(2);
-  requests[0].set_start_revision(20);
-  requests[1].set_start_revision(5);
-  watch =
-    start_watches(client, requests,
-                  {.on_response = [this](const pb::WatchResponse& response) { record(response); },
-                   .on_end = [this](const auto&, const auto&) { note("end"); }});
+  const std::vector<wire::watch_request> requests{{.start_revision = 20}, {.start_revision = 5}};
+  watch = start_watches(
+    client, requests,
+    {.on_response = [this](const wire::watch_response& response) { record(response); },
+     .on_end = [this](const auto&, const auto&) { note("end"); }});
   create(100);
   send_events({30});
   send(header(100) + "created: true watch_id: 1");

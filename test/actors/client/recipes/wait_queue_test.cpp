@@ -22,8 +22,8 @@ protected:
   void observe() {
     running = observe_queue(
       client, "q",
-      [this](const pb::RangeResponse& first) {
-        values.push_back(first.kvs().empty() ? "none" : first.kvs(0).value());
+      [this](const wire::range_response& first) {
+        values.push_back(first.entries.empty() ? "none" : first.entries[0].value);
         if (values.back() == "stop")
           running.reset();
       },
@@ -90,8 +90,9 @@ TEST_F(wait_queue_test, takes_empty_queue_with_one_call) {
                            header(10) + "succeeded: true responses {} " + range_of("q/ab", 10));
   EXPECT_EQ(result, grpc_code::ok);
   EXPECT_EQ(entry.key, "q/ab");
-  EXPECT_EQ(leave_queue(entry).compare(0).create_revision(), 10);
-  EXPECT_EQ(leave_queue(entry).success(0).request_delete_range().key(), "q/ab");
+  EXPECT_EQ(generated<pb::TxnRequest>(leave_queue(entry)).compare(0).create_revision(), 10);
+  EXPECT_EQ(generated<pb::TxnRequest>(leave_queue(entry)).success(0).request_delete_range().key(),
+            "q/ab");
 }
 
 TEST_F(wait_queue_test, repeated_join_keeps_its_place) {

@@ -152,7 +152,7 @@ protected:
   }
 
   stepped_server server;
-  std::shared_ptr<event_loop> loop = make_thread_loop();
+  std::shared_ptr<io_loop> loop = make_thread_loop();
   channel_list channels =
     make_grpc_channels(loop, std::vector{server.address()}, {.max_request_bytes = 1000});
   std::vector<operation_ptr> operations;

@@ -13,7 +13,8 @@ TEST(upstream_events, encodes_events_as_the_upstream_did) {
   event.mutable_prev_kv()->set_key("k");
   event.mutable_prev_kv()->set_value("before");
   event.mutable_prev_kv()->set_lease(-5);
-  auto copy = sent;
+  clients::wire::watch_response copy;
+  ASSERT_TRUE(clients::wire::decode(sent.SerializeAsString(), copy));
   const auto events = take_events(copy);
   EXPECT_EQ(events.at(0).encoded_with_previous.view(), sent.SerializeAsString());
   event.clear_prev_kv();

@@ -30,7 +30,9 @@ inline event_list events_of(const std::vector<test_put>& puts) {
     kv.set_mod_revision(put.main);
     kv.set_version(1);
   }
-  return take_events(response);
+  clients::wire::watch_response received;
+  EXPECT_TRUE(clients::wire::decode(response.SerializeAsString(), received));
+  return take_events(received);
 }
 
 /// Returns one put of the key "k" for each revision.
