@@ -1,5 +1,6 @@
 #pragma once
 
+#include "actors/client/transport/call_of.hpp"
 #include "actors/client/transport/connection.hpp"
 #include "actors/relay/call_window.hpp"
 #include "actors/relay/endpoint_monitor.hpp"

@@ -1,5 +1,6 @@
 #include "actors/relay/access/check_call.hpp"
 
+#include "actors/client/transport/call_of.hpp"
 #include "messages/proto/relay.pb.h"
 
 #include <algorithm>

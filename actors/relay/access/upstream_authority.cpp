@@ -1,5 +1,6 @@
 #include "actors/relay/access/upstream_authority.hpp"
 
+#include "actors/client/transport/call_of.hpp"
 #include "actors/relay/access/access_core.hpp"
 #include "actors/relay/access/check_call.hpp"
 #include "actors/runtime/log/log.hpp"

@@ -2,6 +2,7 @@
 
 #include "actors/client/recipes/range_copy.hpp"
 #include "actors/client/recipes/range_pager.hpp"
+#include "actors/client/transport/call_of.hpp"
 #include "actors/relay/cache/cache_config.hpp"
 #include "actors/relay/cache/cache_output.hpp"
 

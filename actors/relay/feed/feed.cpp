@@ -1,5 +1,6 @@
 #include "actors/relay/feed/feed.hpp"
 
+#include "actors/client/transport/call_of.hpp"
 #include "actors/relay/feed/hub_link.hpp"
 #include "actors/relay/feed/upstream_watch.hpp"
 #include "actors/runtime/log/log.hpp"

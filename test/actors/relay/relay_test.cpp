@@ -1,3 +1,4 @@
+#include "actors/client/transport/call_of.hpp"
 #include "actors/client/transport/connection.hpp"
 #include "actors/client/transport/grpc_channel.hpp"
 #include "actors/net/port/tcp_socket.hpp"
