@@ -30,12 +30,12 @@ class WatchMoves(unittest.TestCase):
         self.output = directory / "output"
         self.values = []
 
-    def watch(self, names):
+    def watch(self, names, *flags):
         """Starts etcdctl, which sends `hasleader`."""
         endpoints = ",".join(self.cluster[name].address for name in names)
         with self.output.open("w") as file:
             watcher = self.enterContext(subprocess.Popen(
-                [*DIE_WITH_PARENT, "etcdctl", "--endpoints", endpoints, "watch", "k", "--rev=1"],
+                [*DIE_WITH_PARENT, "etcdctl", "--endpoints", endpoints, "watch", "k", "--rev=1", *flags],
                 stdout=file, stderr=file, env={"PATH": os.environ["PATH"], "ETCDCTL_API": "3"}))
         self.addCleanup(watcher.kill)
         return watcher
@@ -69,6 +69,22 @@ class WatchMoves(unittest.TestCase):
         self.network.isolate(other)
         self.assertNotEqual(watcher.wait(PATIENCE_SECONDS), 0)
         self.assertIn("etcdserver: no leader", self.output.read_text())
+
+    def test_resumes_with_authentication(self):
+        def etcdctl(name, *arguments):
+            command = ["etcdctl", "--endpoints", self.cluster[name].address, *arguments]
+            return subprocess.run(command, capture_output=True, env={"PATH": os.environ["PATH"]}).returncode == 0
+
+        for step in ("user add root:secret", "user grant-role root root", "auth enable"):
+            wait_until(lambda step=step: etcdctl("m1", *step.split()), step)
+        self.watch(self.cluster.names, "--user=root:secret")
+        wait_until(lambda: etcdctl("m1", "--user=root:secret", "put", "k", "before"), "a put")
+        wait_until(lambda: "before" in self.output.read_text(), self.output.read_text)
+        cut = self.watched_member()
+        self.network.isolate(cut)
+        other = next(name for name in self.cluster.names if name != cut)
+        wait_until(lambda: etcdctl(other, "--user=root:secret", "put", "k", "after"), "a put")
+        wait_until(lambda: "after" in self.output.read_text(), self.output.read_text)
 
     def test_a_client_with_one_endpoint_comes_back_and_gets_no_leader(self):
         watcher = self.watch(["m1"])

@@ -22,7 +22,7 @@ client_runtime::client_runtime(backend parts, const client_options& options)
 client_runtime::~client_runtime() {
   loop_->post([this] {
     calls_.clear();
-    grace_timers_.clear();
+    background_.clear();
     feeds_.clear();
     holds_.clear();
     connection_.reset();
@@ -59,18 +59,23 @@ void client_runtime::hold(operation_id id, hold_request request, hold_handlers h
                                                                     bool contended) {
     on_end(reason, contended);
     // The lease of a deleted lock may have further keys, which would stay for a whole TTL.
-    const auto& release = holds_.at(id).release_request();
+    const auto& holder = holds_.at(id);
+    const auto& release = holder.release_request();
     if (reason.code() == kv::error_code::lock_lost
-        || (!contended && (reason.code() == kv::error_code::timeout || !release.key.empty())))
+        || (!contended && reason.code() == kv::error_code::timeout))
       start_release(release);
+    else if (!contended && !release.key.empty()) // The owner has the margin to stop.
+      run_after(holder.margin(), [this, release] { start_release(release); });
     holds_.erase(id);
   };
   loop_->post([this, id, request = std::move(request), handlers = std::move(handlers)]() mutable {
-    // A lock must not keep a lease alive whose owner hangs.
-    if (request.lease != lease_id{} && !request.may_renew)
+    // A lock must neither outlast its lease's margin nor keep it alive while its owner hangs.
+    if (request.lease != lease_id{} && request.what != hold_request::kind::lease)
       for (const auto& [other, holder] : holds_)
-        if (holder.lease() == request.lease && holder.request().may_renew)
+        if (holder.lease() == request.lease && holder.request().what == hold_request::kind::lease) {
+          request.margin = holder.margin();
           request.may_renew = holder.request().may_renew;
+        }
     holds_.try_emplace(id, context(), std::move(request), std::move(handlers));
   });
 }
@@ -106,20 +111,27 @@ void client_runtime::revoke_briefly(operation_id id, const kv::release& request,
 }
 
 void client_runtime::after_grace_period(std::function<void()> done) {
-  loop_->post([this, id = new_id(), done = std::move(done)] {
-    if (connection_ == nullptr) // posted by the loop itself, after the destructor's task
-      return;
-    grace_timers_[id] = context().start_timer(grace_period, [this, id, done] {
-      done();
-      grace_timers_.erase(operation_id{id});
-    });
+  loop_->post([this, done = std::move(done)] { run_after(grace_period, done); });
+}
+
+void client_runtime::run_after(std::chrono::milliseconds span, std::function<void()> work) {
+  const auto id = new_id();
+  background_[id] = context().start_timer(span, [this, id, work = std::move(work)] {
+    work();
+    background_.erase(operation_id{id});
   });
 }
 
 void client_runtime::revoke(operation_id id, kv::release request, completion<kv::done> done,
                             own_timeout timeout) {
-  if (const auto held = holds_.extract(id))
+  if (const auto held = holds_.extract(id)) {
     request = held.mapped().release_request();
+    if (auto grant = held.mapped().take_grant([this, id](lease_id granted) {
+          start_release({granted});
+          background_.erase(operation_id{id});
+        }))
+      background_[id] = std::move(grant);
+  }
   start_release(request, std::move(done), timeout);
 }
 
@@ -135,7 +147,7 @@ void client_runtime::start_release(const kv::release& request, completion<kv::do
         && (failure->outcome() == kv::outcome::unknown
             || std::ranges::contains(std::array{unavailable, kv::error_code::timeout, overloaded},
                                      failure->code())))
-      after_grace_period([this, request] { start_release(request); });
+      run_after(grace_period, [this, request] { start_release(request); });
     if (done)
       done(std::move(outcome));
   };
@@ -158,6 +170,10 @@ void client_runtime::cancel(operation_id id) {
     if (const auto held = holds_.extract(id); held && !held.mapped().release_request().key.empty())
       start_release(held.mapped().release_request());
   });
+}
+
+void client_runtime::detach(operation_id id) {
+  loop_->post([this, id] { holds_.erase(id); });
 }
 
 client make_client(backend parts, const client_options& options) {

@@ -75,6 +75,8 @@ public:
           return done(
             kv::error{kv::error_code::overloaded, "the client has too many requests in progress"});
         if constexpr (std::is_same_v<Request, kv::release>) {
+          if (!request.key.empty())
+            request.lease = {};
           end_holds_of(request);
           start_release(request, std::move(done), timeout);
         } else {
@@ -135,6 +137,9 @@ public:
   /// on an existing lease is released.
   void cancel(operation_id id);
 
+  /// Ends a hold, and releases nothing.
+  void detach(operation_id id);
+
 private:
   /// Further calls fail as overloaded.
   static constexpr std::size_t max_calls = 100'000;
@@ -156,6 +161,9 @@ private:
   /// because the key would stay for as long as its lease.
   void start_release(const kv::release& request, completion<kv::done> done = {},
                      own_timeout timeout = {});
+
+  /// Runs `work` after `span`, on the loop.
+  void run_after(std::chrono::milliseconds span, std::function<void()> work);
 
   /// Reports the loss of what `request` releases to its holders in this client.
   void end_holds_of(const kv::release& request);
@@ -179,7 +187,8 @@ private:
   // Used only on the loop.
   std::unique_ptr<connection> connection_;
   std::map<operation_id, operation_ptr> calls_;
-  std::map<operation_id, operation_ptr> grace_timers_;
+  /// Timers, and the grants of abandoned holds.
+  std::map<operation_id, operation_ptr> background_;
   std::map<operation_id, feed_ptr> feeds_;
   std::map<operation_id, lease_holder> holds_;
   /// The revocations of `abandon` that have outlasted their wait.

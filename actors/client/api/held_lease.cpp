@@ -1,5 +1,6 @@
 #include "actors/client/api/running_call.hpp"
 
+#include <atomic>
 #include <condition_variable>
 #include <mutex>
 #include <optional>
@@ -42,6 +43,8 @@ public:
 
   ~held_lease() {
     state_->lost.close();
+    if (adopts_)
+      detach();
     if (!alive())
       return;
     const auto released = std::make_shared<completion_signal>();
@@ -70,8 +73,9 @@ public:
     }
   }
 
-  /// Returns why a request that is ready has failed, if it has.
-  std::optional<kv::error> failure(bool* is_contended) const {
+  /// Returns why a request that is ready has failed. Otherwise the caller now owns the lease.
+  std::optional<kv::error> take(bool* is_contended) {
+    adopts_ = false;
     const std::scoped_lock lock{state_->mutex};
     if (is_contended != nullptr)
       *is_contended = state_->contended;
@@ -121,7 +125,7 @@ public:
 
   void detach() {
     if (give_up())
-      runtime_->cancel(id_);
+      runtime_->detach(id_);
   }
 
   /// Runs the holder's last request, and then releases the lease whatever the outcome.
@@ -166,8 +170,8 @@ private:
 
   std::shared_ptr<client_runtime> runtime_;
   operation_id id_;
-  /// A canceled request must not revoke a lease that the caller had before.
-  bool adopts_;
+  /// Until the caller has the handle, an existing lease is not revoked.
+  std::atomic<bool> adopts_;
   std::shared_ptr<shared_state> state_ = std::make_shared<shared_state>();
 };
 
@@ -259,7 +263,7 @@ kv::future<typename Request::handle> client::start_hold(const Request& request,
         pending->cancel();
     },
     [held = held, is_contended] mutable -> kv::expected<handle> {
-      if (auto failure = held->failure(is_contended))
+      if (auto failure = held->take(is_contended))
         return std::unexpected{*std::move(failure)};
       return handle{std::move(held)};
     });

@@ -35,15 +35,26 @@ lease_holder::lease_holder(const call_context& on, hold_request request, hold_ha
 }
 
 void lease_holder::grant(std::chrono::seconds ttl) {
+  on_abandoned_grant_ = std::make_shared<std::function<void(lease_id)>>();
   step_ = on_.to.call(wire::grant_request{ttl},
                       {.deadline = on_.after(request_.timeout.value_or(on_.timeout))},
-                      [this, sent = on_.to.loop().now()](const call_status& status,
-                                                         const wire::lease_response& response) {
+                      [this, on_abandoned = on_abandoned_grant_, sent = on_.to.loop().now()](
+                        const call_status& status, const wire::lease_response& response) {
+                        if (*on_abandoned)
+                          return (*on_abandoned)(response.lease.id);
+                        on_abandoned_grant_.reset();
                         if (status.ok())
                           on_granted(response, sent);
                         else
                           end(error_of(status));
                       });
+}
+
+operation_ptr lease_holder::take_grant(std::function<void(lease_id)> on_granted) {
+  if (on_abandoned_grant_ == nullptr)
+    return nullptr;
+  *on_abandoned_grant_ = std::move(on_granted);
+  return std::move(step_);
 }
 
 void lease_holder::on_granted(const wire::lease_response& response, time_point sent) {
@@ -122,9 +133,8 @@ limited_wait_ptr lease_holder::start_wait() {
 
 void lease_holder::extend(time_point valid_until) {
   if (request_.margin.count() > 0)
-    margin_timer_ =
-      on_.to.loop().start_timer(valid_until - std::min(request_.margin, bounded(lease_.ttl) / 3),
-                                [this] { on_lease_lost({.code = grpc_code::deadline_exceeded}); });
+    margin_timer_ = on_.to.loop().start_timer(
+      valid_until - margin(), [this] { on_lease_lost({.code = grpc_code::deadline_exceeded}); });
   handlers_.on_extended(valid_until);
 }
 

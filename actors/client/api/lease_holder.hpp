@@ -106,6 +106,14 @@ public:
     return release_;
   }
 
+  std::chrono::milliseconds margin() const {
+    return std::min(bounded(request_.margin), bounded(lease_.ttl) / 3);
+  }
+
+  /// Returns the grant if it is in progress. It then calls `on_granted`, with 0 after a failure,
+  /// and no longer uses the holder.
+  operation_ptr take_grant(std::function<void(lease_id)> on_granted);
+
   /// Calls `on_end`.
   void end(const kv::error& reason, bool contended = false);
 
@@ -138,6 +146,8 @@ private:
   operation_ptr renewals_;
   operation_ptr margin_timer_;
   operation_ptr timeout_timer_;
+  /// Set while the grant is in progress, and shared with it.
+  std::shared_ptr<std::function<void(lease_id)>> on_abandoned_grant_;
   /// The grant, its first renewal, the wait for the turn, the wait for the key's deletion, or the
   /// revocation.
   operation_ptr step_;

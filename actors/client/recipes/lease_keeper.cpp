@@ -2,6 +2,8 @@
 
 #include "actors/client/dial/token_errors.hpp"
 #include "actors/client/recipes/retry.hpp"
+#include "actors/runtime/callback_scope.hpp"
+#include "actors/runtime/log/log.hpp"
 
 namespace troupe::clients {
 
@@ -86,8 +88,15 @@ private:
     });
   }
 
+  bool may_renew() const try {
+    return !handlers_->may_renew || handlers_->may_renew();
+  } catch (...) {
+    log::error("may_renew threw an exception", {{"error", current_exception_text()}});
+    return false;
+  }
+
   void renew_if_allowed() {
-    if (!handlers_->may_renew || handlers_->may_renew())
+    if (may_renew())
       return renew();
     step_ = to_.loop().start_timer(to_.loop().now() + std::chrono::milliseconds{50},
                                    [this] { renew_if_allowed(); });

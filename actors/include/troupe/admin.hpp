@@ -181,7 +181,8 @@ struct snapshot_part {
 };
 
 /// Subscribes to a backup of one member. Its parts, joined, are the file that `snapshot save` of
-/// troupectl or etcdctl writes. It does not resume after a lost connection.
+/// troupectl or etcdctl writes. It does not resume after a lost connection. After the last part it
+/// ends with `error_code::canceled`.
 struct snapshot {
   using update = snapshot_part;
 };

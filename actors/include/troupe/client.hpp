@@ -100,7 +100,7 @@ public:
                        const std::stop_token& stop = {}) const;
 
   /// Calls `callback` once, on a callback thread, when the lease is lost, or if it has been. It is
-  /// not called for `release` or `detach`, nor after the last copy is destroyed.
+  /// not called for this handle's `release` or `detach`, nor after the last copy is destroyed.
   void on_lost(std::function<void(const error& reason)> callback) const;
 
   /// Stops the renewals and revokes the lease. @throws error, and the lease then expires.

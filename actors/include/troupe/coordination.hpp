@@ -80,7 +80,7 @@ struct release {
   using result = done;
 
   lease_id lease = {};
-  /// Set this instead to release a lock or campaign on an existing lease, which then continues.
+  /// The key of a lock or campaign on an existing lease. If it is set, no lease is revoked.
   std::string key = {};
 };
 
@@ -115,7 +115,8 @@ struct lock {
   /// The request fails with `error_code::timeout` if the lock has another holder after this time.
   std::chrono::milliseconds max_wait = forever;
   /// If set, the lock uses this lease in place of its own, and ends with it. The client renews the
-  /// lease while the lock waits or is held. Unlocking does not revoke it.
+  /// lease while the lock waits or is held. Unlocking does not revoke it. If this client holds the
+  /// lease, its `margin` and `may_renew` apply.
   lease_id lease = {};
 };
 

@@ -72,7 +72,10 @@ public:
   }
 
   /// Calls `on_result` exactly once, on a callback thread, even if the client is destroyed first.
+  /// The process does not wait for it when it exits.
   void then(std::move_only_function<void(expected<Result>)> on_result) {
+    if (!on_result)
+      throw error{error_code::invalid_argument, "the callback is empty"};
     auto& call = pending();
     call.notify([owned = std::move(call_), on_result = std::move(on_result)] mutable {
       on_result(owned->take());

@@ -213,6 +213,36 @@ TEST_F(existing_leases, outlast_their_locks_and_end_them) {
     EXPECT_EQ(one.wait_for(deadline), std::future_status::ready);
 }
 
+TEST_F(existing_leases, survive_an_abandoned_adoption_a_detached_lock_and_an_unlock_by_key) {
+  const auto id = store.call(kv::create_lease{100s}).id;
+  EXPECT_TRUE(store.async(kv::grant{.lease = id}).wait_for(deadline));
+  auto lock = store.acquire(kv::lock{.name = key("e"), .lease = id});
+  lock.detach();
+  EXPECT_FALSE(store.try_lock(key("e"), 200ms));
+  store.call(kv::release{id, lock.key()});
+  EXPECT_EQ(contenders(), 0);
+  EXPECT_EQ(store.call(kv::get_lease{id}).ttl, 100s);
+}
+
+TEST_F(existing_leases, end_their_lock_when_may_renew_throws) {
+  const auto lease = store.acquire(kv::grant{
+    .ttl = 3s, .margin = 1s, .may_renew = [] -> bool { throw std::runtime_error{"no"}; }});
+  const auto lock = store.async(kv::lock{.name = key("e"), .lease = lease.id()}).result();
+  EXPECT_TRUE(!lock || lock->wait_until_lost(deadline));
+}
+
+TEST_F(futures, canceled_grants_leave_no_lease) {
+  store.get(key());
+  for (int i = 0; i < 50; ++i)
+    store.async(kv::grant{601s}).wait_for(std::chrono::milliseconds{i % 2});
+  EXPECT_TRUE(eventually([&] {
+    return std::ranges::none_of(store.call(kv::list_leases{}), [&](lease_id id) {
+      const auto status = store.async(kv::get_lease{id}).result();
+      return status && status->ttl == 601s;
+    });
+  }));
+}
+
 TEST_F(administration, manages_users_and_roles) {
   store.call(kv::add_role{"readers"});
   EXPECT_THAT([&] { store.call(kv::add_role{"readers"}); }, fails_with(already_exists));
