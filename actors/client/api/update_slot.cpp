@@ -18,8 +18,16 @@ public:
   explicit update_mailbox(const std::shared_ptr<client_runtime>& runtime)
       : id{runtime->new_id()}, runtime_{runtime} {}
 
-  void put(Update update) {
-    change([&] { update_ = std::move(update); });
+  /// Returns whether it has room for another update. Otherwise `take` acknowledges this one. The
+  /// second place for changes spares a reader that keeps up from waking the loop for each.
+  bool put(Update update) {
+    bool has_room = false;
+    change([&] {
+      has_room = std::is_same_v<Update, kv::changes> && !update_;
+      (update_ ? second_ : update_) = std::move(update);
+      owes_acknowledgment_ = !has_room;
+    });
+    return has_room;
   }
 
   /// An update that has arrived stays readable, unless `discards`.
@@ -28,6 +36,7 @@ public:
     if (discards) {
       const std::scoped_lock lock{mutex_};
       update_.reset();
+      second_.reset();
       end_ = reason;
     }
     started.set();
@@ -54,9 +63,10 @@ public:
       return std::unexpected{canceled_call()};
     if (!update_ && end_)
       return std::unexpected{*end_};
-    auto result = std::exchange(update_, std::nullopt);
+    auto result = std::exchange(update_, std::exchange(second_, std::nullopt));
+    const bool acknowledges = std::exchange(owes_acknowledgment_, false);
     lock.unlock();
-    if (const auto runtime = runtime_.lock(); runtime && result)
+    if (const auto runtime = acknowledges ? runtime_.lock() : nullptr)
       runtime->acknowledge(id);
     if (result)
       result->subscription = {id.value};
@@ -96,7 +106,8 @@ private:
   std::mutex mutex_;
   std::condition_variable_any changed_;
   bool is_established_ = false;
-  std::optional<Update> update_;
+  bool owes_acknowledgment_ = false;
+  std::optional<Update> update_, second_;
   std::optional<kv::error> end_;
   std::function<void()> wake_;
 };
@@ -153,12 +164,15 @@ public:
   update_slot(std::shared_ptr<client_runtime> client, const Request& request,
               client_runtime::own_timeout timeout = {})
       : runtime{std::move(client)}, mailbox{std::make_shared<update_mailbox<Update>>(runtime)} {
-    runtime->subscribe(
-      mailbox->id, request,
-      {.on_started = [to = mailbox] { to->establish(); },
-       .on_update = [to = mailbox](Update&& update) { to->put(std::move(update)); },
-       .on_end = [to = mailbox](const kv::error& reason) { to->end(reason); }},
-      timeout);
+    runtime->subscribe(mailbox->id, request,
+                       {.on_started = [to = mailbox] { to->establish(); },
+                        .on_update =
+                          [to = mailbox, from = runtime.get()](Update&& update) {
+                            if (to->put(std::move(update)))
+                              from->acknowledge(to->id);
+                          },
+                        .on_end = [to = mailbox](const kv::error& reason) { to->end(reason); }},
+                       timeout);
   }
 
   ~update_slot() {
