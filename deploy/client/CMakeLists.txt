@@ -7,8 +7,6 @@ cmake_path(SET root NORMALIZE ${CMAKE_CURRENT_LIST_DIR}/../../)
 file(STRINGS ${root}CMakeLists.txt version REGEX "^project.troupe VERSION")
 string(REGEX MATCH "[0-9]+[.][0-9]+[.][0-9]+" version "${version}")
 project(troupe_client VERSION ${version} LANGUAGES CXX)
-include(GNUInstallDirs)
-include(CMakePackageConfigHelpers)
 
 if(PROJECT_IS_TOP_LEVEL AND NOT CMAKE_BUILD_TYPE)
   set(CMAKE_BUILD_TYPE Release)
@@ -64,6 +62,8 @@ target_link_libraries(troupe_client_shared PRIVATE
 if(NOT PROJECT_IS_TOP_LEVEL AND NOT TROUPE_INSTALL)
   return()
 endif()
+include(GNUInstallDirs)
+include(CMakePackageConfigHelpers)
 set(package_directory ${CMAKE_INSTALL_LIBDIR}/cmake/troupe-client)
 install(TARGETS troupe_client_shared EXPORT troupe-client
   LIBRARY COMPONENT client NAMELINK_COMPONENT client_development

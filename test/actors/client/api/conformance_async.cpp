@@ -22,14 +22,15 @@ using futures = async_suite;
 using existing_leases = async_suite;
 using administration = async_suite;
 
-/// A coroutine that starts at once, and is destroyed by its owner.
+/// A coroutine that its owner starts. If it started by itself, GCC 16's code would update its frame
+/// while a callback thread resumes it.
 struct test_task {
   struct promise_type {
     test_task get_return_object() {
       return {std::coroutine_handle<promise_type>::from_promise(*this)};
     }
 
-    static std::suspend_never initial_suspend() {
+    static std::suspend_always initial_suspend() {
       return {};
     }
 
@@ -88,7 +89,7 @@ TEST_F(futures, callback_may_block_and_outlive_its_client) {
 TEST_F(futures, resume_a_coroutine) {
   std::promise<std::string> copied;
   auto value = copied.get_future();
-  copy_first_change(store, key(), std::move(copied));
+  copy_first_change(store, key(), std::move(copied)).handle.resume();
   EXPECT_EQ(value.get(), "value");
 }
 
@@ -111,6 +112,7 @@ TEST_F(futures, canceled_campaign_leaves_the_queue_and_never_leads) {
       EXPECT_THAT([&] { store.call(request, {stop}); }, fails_with(canceled));
     }};
     const auto coroutine = lead(store, key("e"));
+    coroutine.handle.resume();
     std::optional dropped = store.async(request);
     ASSERT_TRUE(eventually([&] { return contenders() == 4; }));
     standby = {};
@@ -153,7 +155,7 @@ TEST_F(futures, every_wait_can_be_stopped) {
 TEST_F(futures, subscription_calls_back_in_order_until_its_callback_throws) {
   const auto first = store.put(key(), "0");
   std::string seen;
-  std::promise<kv::error> end;
+  std::promise<std::string> end;
   const auto watch = store.subscribe(
     kv::watch{key(), first},
     [&](const kv::changes& update) {
@@ -161,10 +163,10 @@ TEST_F(futures, subscription_calls_back_in_order_until_its_callback_throws) {
         if ((seen += event.current.value).size() == 3)
           throw std::runtime_error{"enough"};
     },
-    [&](const kv::error& reason) { end.set_value(reason); });
+    [&](const kv::error& reason) { end.set_value(reason.what()); });
   for (const auto* value : {"1", "2", "3"})
     store.put(key(), value);
-  EXPECT_THAT(end.get_future().get().what(), testing::HasSubstr("enough"));
+  EXPECT_THAT(end.get_future().get(), testing::HasSubstr("enough"));
   EXPECT_EQ(seen, "012");
 }
 
