@@ -80,9 +80,9 @@ void write(std::uint64_t field, const T& x, std::string& out, bool is_explicit =
   } else if constexpr (std::is_same_v<T, std::chrono::seconds>) {
     write(field, x.count(), out, is_explicit);
   } else if constexpr (number<T>) {
-    if (is_explicit || x != T{}) {
+    if (const auto value = static_cast<std::uint64_t>(x); is_explicit || value != 0) {
       append_varint(field << 3, out);
-      append_varint(static_cast<std::uint64_t>(x), out);
+      append_varint(value, out);
     }
   } else if constexpr (std::is_convertible_v<T, std::string_view>) {
     if (is_explicit || !x.empty()) {

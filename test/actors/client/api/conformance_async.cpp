@@ -160,7 +160,7 @@ TEST_F(futures, subscription_calls_back_in_order_until_its_callback_throws) {
     kv::watch{key(), first},
     [&](const kv::changes& update) {
       for (const auto& event : update.events)
-        if ((seen += event.current.value).size() == 3)
+        if (seen.append(event.current.value).size() == 3)
           throw std::runtime_error{"enough"};
     },
     [&](const kv::error& reason) { end.set_value(reason.what()); });

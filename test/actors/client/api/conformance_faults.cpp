@@ -138,6 +138,7 @@ void run_with_faults(unsigned seed, const client& store, lease_id shared_lease) 
   const auto open_callbacks = std::make_shared<std::atomic<int>>();
   std::array<std::vector<client>, 3> lease_users;
   std::vector<std::jthread> users;
+  users.reserve(lease_users.size());
   for (unsigned i = 0; i < lease_users.size(); ++i)
     users.emplace_back([&, i](const std::stop_token& stop) {
       random_user user{(seed * 10) + i, shared_lease, open_callbacks};
