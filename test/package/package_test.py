@@ -196,7 +196,7 @@ class SharedClient(Installation):
                   "PKG_CONFIG_MAXIMUM_TRAVERSE_DEPTH": "7"}
         flags = run("pkg-config", "--cflags", "--libs", "troupe-client", "grpc++", "protobuf", env=os.environ | search)
         program = self.directory / "beside_grpc"
-        run(COMPILER, "-std=c++23", "-w", "-I", self.directory, HERE / "beside_grpc.cpp",
+        run(COMPILER, "-std=c++23", "-w", "-DNDEBUG", "-I", self.directory, HERE / "beside_grpc.cpp",
             *self.directory.glob("messages/proto/*.cc"), *shlex.split(flags), "-o", program,
             f"-Wl,-rpath,{self.library.parent}:{grpc}/lib")
         self.assertEqual(run(program, self.server.address), "from gRPC\netcdserver: key is not provided\n")
