@@ -168,6 +168,8 @@ TEST_F(faults, random_cancellation_and_destruction_leave_nothing_behind) {
   const auto descriptors = [] {
     return std::ranges::distance(std::filesystem::directory_iterator{"/proc/self/fd"});
   };
+  // A leader that an earlier test has paused loses writes until it has learned of its successor.
+  store.get(key());
   auto blocker = store.campaign("random/blocked", "", 600s);
   const auto shared_lease = store.grant(600s);
   const auto before = descriptors();
