@@ -2,6 +2,7 @@
 #include "actors/runtime/log/log.hpp"
 #include "apps/troupe-lab/campaign.hpp"
 #include "apps/troupe-lab/cluster/cluster_command.hpp"
+#include "apps/troupe-lab/cluster/stand_in.hpp"
 #include "storage/fs/standard_streams.hpp"
 
 #include <cstdio>
@@ -53,6 +54,8 @@ int main(int argc, char** argv) {
     const std::vector<std::string> arguments(argv + 1, argv + argc);
     if (!arguments.empty() && arguments[0] == "cluster")
       return lab_cluster::run_command(std::span{arguments}.subspan(1));
+    if (arguments.size() > 1 && arguments[0] == lab_cluster::stand_in_command)
+      return lab_cluster::run_stand_in(arguments[1], std::span{arguments}.subspan(2));
     auto chosen = read_settings(arguments);
     if (chosen.wanted == lab_cli::command::help) {
       std::fputs(chosen.help_text.c_str(), stdout);

@@ -1,6 +1,7 @@
 #pragma once
 
 #include <array>
+#include <boost/asio/generic/stream_protocol.hpp>
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/write.hpp>
 #include <functional>
@@ -11,11 +12,11 @@
 
 namespace troupe {
 
-/// Copies bytes between two connected sockets. Its pending operations keep it alive. Use it only on
-/// the sockets' thread.
+/// Copies bytes between two connected sockets, which may also be Unix domain sockets. Its pending
+/// operations keep it alive. Use it only on the sockets' thread.
 class tcp_tunnel : public std::enable_shared_from_this<tcp_tunnel> {
 public:
-  using socket = boost::asio::ip::tcp::socket;
+  using socket = boost::asio::generic::stream_protocol::socket;
 
   tcp_tunnel(socket client, socket server)
       : client_{std::move(client)}, server_{std::move(server)} {}

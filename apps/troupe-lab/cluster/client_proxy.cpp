@@ -17,7 +17,7 @@ client_proxy::~client_proxy() {
 
 std::vector<std::string> client_proxy::urls() const {
   std::vector<std::string> result(member_count);
-  std::ranges::transform(listeners_, result.begin(), &loopback_listener::url);
+  std::ranges::transform(listeners_, result.begin(), &stream_listener::loopback_url);
   return result;
 }
 
@@ -30,10 +30,9 @@ void client_proxy::start(const std::vector<std::uint16_t>& member_ports,
   thread_ = std::jthread{[this] { io_.run(); }};
 }
 
-bool client_proxy::connect(loopback_listener::tcp::socket client, std::size_t member,
-                           std::uint16_t port) {
+bool client_proxy::connect(stream_listener::socket client, std::size_t member, std::uint16_t port) {
   const auto now = mode_;
-  loopback_listener::tcp::socket server{io_};
+  boost::asio::ip::tcp::socket server{io_};
   boost::system::error_code error;
   if (now == mode::close
       || server.connect({boost::asio::ip::address_v4::loopback(), port}, error)) {

@@ -1,8 +1,8 @@
 #pragma once
 
 #include "apps/troupe-lab/cluster/fault.hpp"
-#include "apps/troupe-lab/cluster/loopback_listener.hpp"
 #include "apps/troupe-lab/cluster/request_patterns.hpp"
+#include "apps/troupe-lab/cluster/stream_listener.hpp"
 #include "apps/troupe/tcp_tunnel.hpp"
 
 #include <deque>
@@ -69,7 +69,7 @@ private:
     std::string tail = {};
   };
 
-  bool connect(loopback_listener::tcp::socket client, std::size_t member, std::uint16_t port);
+  bool connect(stream_listener::socket client, std::size_t member, std::uint16_t port);
   void drop_responses();
   /// Returns false if the connection is to be closed.
   bool inspect(connection& from, std::string_view bytes);
@@ -80,7 +80,7 @@ private:
     const std::function<void(connection&)>& action, const std::function<void()>& first = [] {});
 
   boost::asio::io_context io_;
-  std::deque<loopback_listener> listeners_;
+  std::deque<stream_listener> listeners_;
   /// Only the proxy's thread uses these six.
   mode mode_ = mode::forward;
   std::vector<std::weak_ptr<connection>> connections_;

@@ -9,6 +9,7 @@
 #include "apps/troupe-lab/cluster/command_options.hpp"
 #include "apps/troupe-lab/cluster/control_server.hpp"
 #include "apps/troupe-lab/cluster/fault_tally.hpp"
+#include "apps/troupe-lab/cluster/stand_in_server.hpp"
 
 #include <csignal>
 #include <fmt/ranges.h>
@@ -27,7 +28,8 @@ constexpr int confirming_runs = 5;
 struct run_result {
   program_end end;
   fault_scheduler::summary faults;
-  std::deque<std::string> last_lines;
+  std::deque<std::string> last_output;
+  std::deque<std::string> last_reports;
   sim::timeline timeline;
   /// How often its script has failed again, if that was tried.
   std::string reproduction;
@@ -38,10 +40,10 @@ void say(const std::string& text) {
 }
 
 program_end run_program(const command_options& options, const variable_map& variables,
-                        const fault_scheduler& faults, run_log& log) {
+                        const cluster_set& faults, run_log& log) {
   const auto on_line = [&log](const std::string& line) {
     log.add(run_log::event_type::note, run_log::program_lane, line);
-    log.add_line(sim::chart::printable(line));
+    log.add_output(sim::chart::printable(line));
   };
   const bool is_captured = options.is_search || !options.timeline.empty();
   child_process program{options.program, variables,
@@ -60,16 +62,20 @@ run_result run_once(const command_options& options, const fault_script& script) 
   run_log log{options.is_search};
   run_result result;
   {
-    fault_scheduler faults{script, options.port, log};
+    cluster_set faults{script, options.port, options.serves_v2, log};
+    const stand_in_server stand_ins{faults};
     const control_server control(options.port == 0 ? 0 : options.port + member_count, faults);
     const auto endpoints = fmt::to_string(fmt::join(faults.endpoints(), ","));
-    const variable_map variables{{"ETCD_ENDPOINTS", endpoints},
-                                 {"ETCDCTL_ENDPOINTS", endpoints},
-                                 {"TROUPE_LAB_URL", control.url()}};
+    variable_map variables{{"ETCD_ENDPOINTS", endpoints},
+                           {"ETCDCTL_ENDPOINTS", endpoints},
+                           {"TROUPE_LAB_URL", control.url()}};
     if (options.program.empty())
       for (const auto& [name, value] : variables)
         fmt::print("export {}={}\n", name, value);
     std::fflush(stdout);
+    const char* path = std::getenv("PATH");
+    variables["PATH"] =
+      stand_ins.program_directory() + ':' + (path != nullptr ? path : "/usr/bin:/bin");
     log.report("the cluster is ready");
     result.end = run_program(options, variables, faults, log);
     if (result.end.status != 0)
@@ -79,9 +85,11 @@ run_result run_once(const command_options& options, const fault_script& script) 
   if (result.end.is_interrupt && options.is_search)
     throw early_exit{result.end.status, result.end.text};
   if (result.end.status == 0 && !result.faults.was_connected)
-    throw early_exit{own_failure_status, "the program never connected to the cluster; it must use "
-                                         "$ETCD_ENDPOINTS, and go test needs -count=1"};
-  result.last_lines = log.last_lines();
+    throw early_exit{own_failure_status,
+                     "the program never connected to the cluster; it must use "
+                     "$ETCD_ENDPOINTS or start `etcd` from the PATH, and go test needs -count=1"};
+  result.last_output = log.last_output();
+  result.last_reports = log.last_reports();
   result.timeline = {fmt::to_string(fmt::join(options.program, " ")),
                      {"program", "member 0", "member 1", "member 2"},
                      log.events()};
@@ -141,6 +149,8 @@ std::string explain(const command_options& options, const run_result& failed) {
     text += fmt::format(" --timeout {}", options.timeout.count());
   if (options.port != 0)
     text += fmt::format(" --port {}", options.port);
+  if (options.serves_v2)
+    text += " --enable-v2";
   const auto script = print_script(failed.faults.scripted);
   text += script.empty() ? " --faults none --" : " --script " + cli::shell_word(script) + " --";
   for (const auto& word : options.program)
@@ -182,8 +192,10 @@ int search(const command_options& options) {
                     count_text(run.faults.outcomes.size(), "fault"), hits));
     if (run.end.status != 0) {
       shrink(options, run);
-      fmt::print("FAILED with seed {}: {}\n\nLast output:\n  {}\n{}", seed, run.end.text,
-                 fmt::join(run.last_lines, "\n  "), explain(options, run));
+      fmt::print(
+        "FAILED with seed {}: {}\n\nLast output:\n  {}\n\nLast steps of the lab:\n  {}\n{}", seed,
+        run.end.text, fmt::join(run.last_output, "\n  "), fmt::join(run.last_reports, "\n  "),
+        explain(options, run));
       const auto path =
         options.timeline.empty() ? fmt::format("troupe-lab-{}.html", seed) : options.timeline;
       sim::write_timeline(run.timeline, path);

@@ -46,6 +46,7 @@ constexpr cli::flag cluster_flags[] = {
   cli::value_flag("timeline", "FILE",
                   "Draw the run as FILE.html or FILE.svg. A search draws only a failed run, by "
                   "default as troupe-lab-SEED.html."),
+  cli::switch_flag("enable-v2", "Serve etcd's v2 API too."),
   cli::switch_flag("help", "Print this help and exit."),
 };
 
@@ -64,7 +65,8 @@ Examples:
 {}
 Usage: troupe-lab cluster [flags] [-- PROGRAM [ARGUMENT...]]
 
-The program finds the members' URLs in ETCD_ENDPOINTS and ETCDCTL_ENDPOINTS. POST
+The program finds the members' URLs in ETCD_ENDPOINTS and ETCDCTL_ENDPOINTS. It may instead start `etcd` from the
+PATH with flags of its own: each gets a cluster with the same faults. POST
 $TROUPE_LAB_URL/faults/KIND causes one fault, and returns when it has ended. POST $TROUPE_LAB_URL/calm
 stops the random faults before a test's final checks, and /resume starts them again for the next test.
 
@@ -118,7 +120,8 @@ std::optional<command_options> read_options(std::span<const std::string> argumen
     .longest = std::chrono::seconds{cli::read_integer(values, "longest", 1, 86'400)},
     .timeout = std::chrono::seconds{cli::read_integer(values, "timeout", 0, 1'000'000)},
     .port = static_cast<std::uint16_t>(cli::read_integer(values, "port", 0, 65'535 - member_count)),
-    .timeline = values.text("timeline")};
+    .timeline = values.text("timeline"),
+    .serves_v2 = values.given("enable-v2")};
   if (dashes != arguments.end())
     result.program.assign(dashes + 1, arguments.end());
   if (result.program.empty() && (result.is_search || dashes != arguments.end()))

@@ -22,6 +22,7 @@ struct command_options {
   std::chrono::seconds timeout{};
   std::uint16_t port = 0;
   std::string timeline;
+  bool serves_v2 = false;
 };
 
 /// Returns nothing after it has printed the help. @throws std::exception

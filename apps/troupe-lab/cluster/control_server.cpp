@@ -14,14 +14,14 @@ namespace {
 namespace http = boost::beast::http;
 
 struct control_call {
-  loopback_listener::tcp::socket socket;
+  stream_listener::socket socket;
   boost::beast::flat_buffer buffer = {};
   http::request<http::string_body> request = {};
 };
 
 /// Returns the status and the body.
 std::pair<unsigned, std::string> respond_to(const http::request<http::string_body>& received,
-                                            fault_scheduler& faults) try {
+                                            cluster_set& faults) try {
   http_request request{.method = std::string{received.method_string()},
                        .host = std::string{received[http::field::host]},
                        .headers = {{"origin", std::string{received[http::field::origin]}}}};
@@ -55,7 +55,7 @@ std::pair<unsigned, std::string> respond_to(const http::request<http::string_bod
   return {500, error.what()};
 }
 
-void serve_control_call(loopback_listener::tcp::socket client, fault_scheduler& faults) {
+void serve_control_call(stream_listener::socket client, cluster_set& faults) {
   const auto call = std::make_shared<control_call>(control_call{std::move(client)});
   http::async_read(call->socket, call->buffer, call->request, [call, &faults](auto error, auto) {
     const auto [status, text] =
@@ -70,7 +70,7 @@ void serve_control_call(loopback_listener::tcp::socket client, fault_scheduler& 
 
 } // namespace
 
-control_server::control_server(std::uint16_t port, fault_scheduler& faults) : listener_{io_, port} {
+control_server::control_server(std::uint16_t port, cluster_set& faults) : listener_{io_, port} {
   listener_.accept([&faults](auto client) { serve_control_call(std::move(client), faults); });
   thread_ = std::jthread{[this] { io_.run(); }};
 }

@@ -1,6 +1,6 @@
 #pragma once
 
-#include "apps/troupe-lab/cluster/fault_scheduler.hpp"
+#include "apps/troupe-lab/cluster/cluster_set.hpp"
 
 namespace troupe::lab_cluster {
 
@@ -9,16 +9,16 @@ namespace troupe::lab_cluster {
 class control_server {
 public:
   /// @throws std::system_error
-  control_server(std::uint16_t port, fault_scheduler& faults);
+  control_server(std::uint16_t port, cluster_set& faults);
   ~control_server();
 
-  const std::string& url() const {
-    return listener_.url();
+  std::string url() const {
+    return listener_.loopback_url();
   }
 
 private:
   boost::asio::io_context io_;
-  loopback_listener listener_;
+  stream_listener listener_;
   std::jthread thread_;
 };
 

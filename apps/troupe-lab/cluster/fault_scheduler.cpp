@@ -6,9 +6,17 @@ namespace troupe::lab_cluster {
 
 using std::chrono::steady_clock;
 
-fault_scheduler::fault_scheduler(fault_script script, std::uint16_t first_port, run_log& log)
-    : script_{std::move(script)}, cluster_{first_port, log, [this] { was_connected_ = true; }},
-      script_thread_{[this](const std::stop_token& stop) { run(stop); }} {}
+void fault_scheduler::summary::merge(const summary& other) {
+  if (other.scripted.size() > scripted.size())
+    scripted = other.scripted;
+  outcomes.append_range(other.outcomes);
+  was_connected = was_connected || other.was_connected;
+  was_calm_twice = was_calm_twice || other.was_calm_twice;
+}
+
+fault_scheduler::fault_scheduler(fault_script script, const cluster_settings& settings,
+                                 run_log& log)
+    : script_{std::move(script)}, cluster_{settings, log, [this] { was_connected_ = true; }} {}
 
 void fault_scheduler::run(const std::stop_token& stop) {
   while (!was_connected_ && sleep_until(steady_clock::now() + milliseconds{5}, stop)) {
@@ -27,7 +35,7 @@ void fault_scheduler::run(const std::stop_token& stop) {
 }
 
 std::string fault_scheduler::inject_locked(const fault& one, const std::stop_token& stop) try {
-  if (has_failed_ || stop.stop_requested())
+  if (has_failed_ || is_suspended_ || stop.stop_requested())
     return "";
   is_calm_ = false;
   std::unique_lock lock{outage_mutex_};
@@ -81,8 +89,16 @@ void fault_scheduler::resume() {
   stop_script();
   const std::scoped_lock lock{mutex_};
   is_calm_ = false;
-  if (!finished_.stop_requested())
+  if (!finished_.stop_requested() && !is_suspended_)
     script_thread_ = std::jthread{[this](const std::stop_token& stop) { run(stop); }};
+}
+
+void fault_scheduler::set_suspended(bool is_suspended) {
+  const std::scoped_lock script_lock{script_mutex_};
+  stop_script();
+  const std::scoped_lock lock{mutex_};
+  is_suspended_ = is_suspended;
+  is_suspended ? cluster_.stop_all() : cluster_.recover();
 }
 
 fault_scheduler::summary fault_scheduler::finish() {
@@ -91,7 +107,8 @@ fault_scheduler::summary fault_scheduler::finish() {
   stop_script();
   const std::scoped_lock lock{mutex_};
   throw_if_failed();
-  cluster_.recover(); // A member that has failed, as on a full disk, is not the program's fault.
+  if (!is_suspended_)
+    cluster_.recover(); // A member that has failed, as on a full disk, is not the program's fault.
   summary_.was_connected = was_connected_;
   return summary_;
 }

@@ -18,10 +18,12 @@ public:
     bool was_connected = false;
     /// `calm` was called twice without a fault or `resume` between.
     bool was_calm_twice = false;
+
+    /// Adds that of another cluster with the same script.
+    void merge(const summary& other);
   };
 
-  /// The script's clock starts with the first connection, so a program may compile first.
-  fault_scheduler(fault_script script, std::uint16_t first_port, run_log& log);
+  fault_scheduler(fault_script script, const cluster_settings& settings, run_log& log);
 
   std::vector<std::string> endpoints() const {
     return cluster_.endpoints();
@@ -33,8 +35,12 @@ public:
   /// Ends the script, and waits until its current fault has ended. @throws cluster_error
   void calm();
 
-  /// Starts the script again from its beginning. @throws cluster_error
+  /// Starts the script from its beginning. Its clock waits for the first connection, so a program
+  /// may compile first. @throws cluster_error
   void resume();
+
+  /// Ends the script and stops the members; or starts the members again. @throws cluster_error
+  void set_suspended(bool is_suspended);
 
   /// Returns how long the faults have lasted so far. A long one counts twice, because a client's
   /// backoff may have grown about as long.
@@ -42,6 +48,10 @@ public:
 
   /// Ends all faults. @throws cluster_error if one has failed, or a member does not serve.
   summary finish();
+
+  bool was_connected() const {
+    return was_connected_;
+  }
 
   bool has_failed() const {
     return has_failed_;
@@ -64,12 +74,13 @@ private:
   std::chrono::steady_clock::time_point fault_start_ = std::chrono::steady_clock::time_point::max();
   std::atomic<bool> has_failed_ = false;
   std::stop_source finished_;
-  /// Held during a fault. Guards the four members below.
+  /// Held during a fault. Guards the five members below.
   std::mutex mutex_;
   faulty_cluster cluster_;
   summary summary_;
   std::string failure_;
   bool is_calm_ = false;
+  bool is_suspended_ = false;
   /// Guards the thread's handle.
   std::mutex script_mutex_;
   std::jthread script_thread_;

@@ -25,10 +25,15 @@ constexpr std::string_view reconnect_advice = "After a closed connection, retry 
 
 } // namespace
 
-faulty_cluster::faulty_cluster(std::uint16_t first_port, run_log& log,
+faulty_cluster::faulty_cluster(const cluster_settings& settings, run_log& log,
                                std::function<void()> on_connection)
-    : log_{log}, proxy_{first_port},
-      members_{cluster::launch({.members = member_count, .advertise_client_urls = proxy_.urls()})} {
+    : log_{log}, label_{settings.label}, proxy_{settings.first_port},
+      members_{cluster::launch(
+        {.members = member_count,
+         .configure = [adjust = settings.configure](std::size_t, node_config& own) { adjust(own); },
+         .advertise_client_urls = settings.advertised_url.empty()
+                                    ? proxy_.urls()
+                                    : std::vector(member_count, settings.advertised_url)})} {
   std::vector<std::uint16_t> ports(member_count);
   for (std::size_t member = 0; member < member_count; ++member)
     ports[member] = members_->member(member).client_addresses().front().port;
@@ -44,7 +49,7 @@ faulty_cluster::~faulty_cluster() {
 }
 
 fault_outcome faulty_cluster::inject(const fault& one, const std::stop_token& stop) {
-  log_.report(describe(one) + " begins");
+  log_.report(label_ + describe(one) + " begins");
   const auto began = log_.now();
   auto aimed = one;
   aimed.member = member_of(one);
@@ -61,7 +66,7 @@ fault_outcome faulty_cluster::inject(const fault& one, const std::stop_token& st
   const auto lane = one.kind == fault_kind::stale_member ? run_log::lane_of(aimed.member) : 0;
   log_.add({run_log::event_type::fault, began, log_.now(), lane, 0, describe(one)});
   log_.add(run_log::event_type::note, run_log::program_lane, "troupe-lab: " + outcome.text);
-  log_.report("ended: " + outcome.text);
+  log_.report(label_ + "ended: " + outcome.text);
   return outcome;
 }
 
@@ -246,6 +251,11 @@ void faulty_cluster::set_space_alarm(bool is_raised) {
 void faulty_cluster::stop_member(std::size_t member) {
   log_.add(run_log::event_type::crashed, run_log::lane_of(member));
   members_->stop(member);
+}
+
+void faulty_cluster::stop_all() {
+  for (std::size_t member = 0; member < member_count; ++member)
+    stop_member(member);
 }
 
 void faulty_cluster::recover() {

@@ -13,12 +13,24 @@
 
 namespace troupe::lab_cluster {
 
+struct cluster_settings {
+  /// Of the proxy. 0 picks free ones.
+  std::uint16_t first_port = 0;
+  /// Precedes what the lab says about the cluster.
+  std::string label = {};
+  /// Adjusts each member.
+  std::function<void(node_config&)> configure = [](node_config&) {};
+  /// What the member list shows for each member. Empty: its URL at the proxy.
+  std::string advertised_url = {};
+};
+
 /// Three members behind a proxy, and the faults that they can have. Not thread-safe.
 class faulty_cluster {
 public:
   /// Calls `on_connection` on another thread whenever a client connects.
   /// @throws std::exception if a port is taken or the members cannot start.
-  faulty_cluster(std::uint16_t first_port, run_log& log, std::function<void()> on_connection);
+  faulty_cluster(const cluster_settings& settings, run_log& log,
+                 std::function<void()> on_connection);
   ~faulty_cluster();
 
   std::vector<std::string> endpoints() const {
@@ -31,6 +43,9 @@ public:
 
   /// Restarts and reconnects the members, and waits until all serve. @throws std::exception
   void recover();
+
+  /// Stops the members until `recover`.
+  void stop_all();
 
 private:
   /// Returns when the fault's time is over.
@@ -53,6 +68,7 @@ private:
   Response call(rpc_method method, const google::protobuf::Message& request);
 
   run_log& log_;
+  const std::string label_;
   std::int64_t scratch_writes_ = 0;
   client_proxy proxy_;
   const std::unique_ptr<cluster> members_;

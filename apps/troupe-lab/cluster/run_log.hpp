@@ -24,7 +24,7 @@ public:
     return static_cast<sim::node_number>(program_lane + 1 + member);
   }
 
-  /// If `is_quiet`, lines are kept for `last_lines` and not printed.
+  /// If `is_quiet`, lines are kept and not printed.
   explicit run_log(bool is_quiet) : is_quiet_{is_quiet} {}
 
   sim::sim_time now() const {
@@ -44,15 +44,14 @@ public:
   /// Says what the lab does.
   void report(const std::string& text) {
     add_line(
-      fmt::format("troupe-lab: {:.1f} s: {}", std::chrono::duration<double>{now()}.count(), text));
+      reports_,
+      fmt::format("troupe-lab: {:.1f} s: {}", std::chrono::duration<double>{now()}.count(), text),
+      max_reports);
   }
 
-  void add_line(std::string line) {
-    const std::scoped_lock lock{mutex_};
-    if (is_quiet_)
-      keep(lines_, std::move(line), max_lines);
-    else
-      std::fputs((line + '\n').c_str(), stderr);
+  /// Adds a line of the program's.
+  void add_output(std::string line) {
+    add_line(output_, std::move(line), max_output_lines);
   }
 
   /// Call these once the other threads have ended.
@@ -63,13 +62,26 @@ public:
     return all;
   }
 
-  const std::deque<std::string>& last_lines() const {
-    return lines_;
+  const std::deque<std::string>& last_output() const {
+    return output_;
+  }
+
+  const std::deque<std::string>& last_reports() const {
+    return reports_;
   }
 
 private:
   static constexpr std::size_t max_events = 10'000;
-  static constexpr std::size_t max_lines = 40;
+  static constexpr std::size_t max_output_lines = 100;
+  static constexpr std::size_t max_reports = 10;
+
+  void add_line(std::deque<std::string>& lines, std::string line, std::size_t limit) {
+    const std::scoped_lock lock{mutex_};
+    if (is_quiet_)
+      keep(lines, std::move(line), limit);
+    else
+      std::fputs((line + '\n').c_str(), stderr);
+  }
 
   template <class Item>
   static void keep(std::deque<Item>& items, Item added, std::size_t limit) {
@@ -84,7 +96,8 @@ private:
   /// Apart, so that much output cannot push the faults out.
   std::deque<sim::trace_event> program_events_;
   std::deque<sim::trace_event> fault_events_;
-  std::deque<std::string> lines_;
+  std::deque<std::string> output_;
+  std::deque<std::string> reports_;
 };
 
 } // namespace troupe::lab_cluster

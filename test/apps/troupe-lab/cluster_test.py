@@ -240,6 +240,24 @@ class Command(ClusterCase):
         self.assertNotIn("no_quorum", self.finish(process, 130))
 
 
+class StandIn(ClusterCase):
+    SUITE = (sys.executable, "-B", HERE / "own_etcd_suite.py")
+
+    def tearDown(self):
+        self.assertEqual(list(self.temporary.iterdir()), [])
+
+    def test_a_suite_that_starts_etcd_passes_without_faults(self):
+        self.assertIn("Ran 6 tests", self.lab(0, "--faults=none", "--", *self.SUITE, "Calm"))
+
+    def test_a_fault_hits_its_etcd(self):
+        self.assertRegex(self.lab(1, "--script=1000 compaction", "--", *self.SUITE, "Naive"),
+                         r"(?s)etcd at http://127.0.0.1:0: ended: compaction.*HTTP Error 400")
+
+    def test_serves_v2(self):
+        program = 'curl -sf "${ETCD_ENDPOINTS%%,*}/v2/keys/a" -XPUT -d value=1'
+        self.assertIn('"action":"set"', self.lab(0, "--enable-v2", "--faults=none", "--", "sh", "-c", program))
+
+
 class Page(unittest.TestCase):
     def test_excerpts_are_in_the_examples_and_the_table_has_all_faults(self):
         page = (ROOT / "docs/develop/faults.md").read_text()
@@ -279,6 +297,12 @@ class Faults(ClusterCase):
 
 
 class Searches(ClusterCase):
+    def test_shrinks_the_faults_of_a_suite_that_starts_etcd(self):
+        output = self.lab(1, "--seeds=1", "--script=500 full_store lasts=100; 1000 compaction", "--",
+                          *StandIn.SUITE, "Naive")
+        self.assertRegex(output, r"(?s)Last output:.*HTTP Error 400.*Last steps of the lab:.*"
+                         r"--script '1000 compaction' ")
+
     def test_each_bug_is_found_within_10_seeds(self):
         def check(fault):
             output = self.lab(1, "--seeds=10", f"--faults={fault}", "--", *client(fault))

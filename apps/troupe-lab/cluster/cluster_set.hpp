@@ -1,0 +1,78 @@
+#pragma once
+
+#include "apps/troupe-lab/cluster/fault_scheduler.hpp"
+
+#include <atomic>
+#include <filesystem>
+#include <list>
+#include <memory>
+#include <mutex>
+#include <set>
+#include <string>
+#include <vector>
+
+namespace troupe::lab_cluster {
+
+/// The clusters of one run: that of $ETCD_ENDPOINTS, and one for each store that the program starts
+/// as `etcd`. Each runs the script on its own clock. Thread-safe.
+class cluster_set {
+public:
+  cluster_set(fault_script script, std::uint16_t first_port, bool serves_v2, run_log& log);
+
+  std::vector<std::string> endpoints() const {
+    return main_->endpoints();
+  }
+
+  /// Finds or launches the cluster of an `etcd` with these settings, and calls `serve` with the URL
+  /// of a member. The cluster is suspended while no such call is in progress. @throws
+  /// std::exception
+  void attach(const node_config& wanted, const std::function<void(const std::string&)>& serve);
+
+  /// As in `fault_scheduler`, for all clusters. `calm` also applies to later ones.
+  std::string inject(const fault& one);
+  void calm();
+  void resume();
+  milliseconds outage() const;
+  fault_scheduler::summary finish();
+  bool has_failed() const;
+
+private:
+  using scheduler_ptr = std::shared_ptr<fault_scheduler>;
+
+  /// The `etcd` processes that were started as one cluster, and their restarts.
+  struct started_cluster {
+    /// Its data directories have a file of this name, in place of data.
+    std::string marker;
+    /// Empty unless it was started with several members.
+    std::vector<founding_member> founders;
+    /// Guards the next two members.
+    std::mutex mutex = {};
+    std::size_t running = 0;
+    /// Null until the launch has succeeded. Writers also hold the set's mutex.
+    scheduler_ptr faults = nullptr;
+    /// The set's mutex guards these two.
+    std::size_t attached = 0;
+    std::set<std::filesystem::path> data_dirs = {};
+  };
+
+  using started_ptr = std::shared_ptr<started_cluster>;
+
+  started_ptr find_or_add(const node_config& wanted);
+  /// Frees the clusters that nothing can return to.
+  void retire_deleted();
+  cluster_settings settings_for(const node_config& wanted) const;
+  std::vector<scheduler_ptr> all() const;
+
+  const fault_script script_;
+  const bool serves_v2_;
+  run_log& log_;
+  const scheduler_ptr main_;
+  std::atomic<bool> is_calm_ = false;
+  /// Guards the members below.
+  mutable std::mutex mutex_;
+  std::list<started_ptr> started_;
+  fault_scheduler::summary retired_;
+  milliseconds retired_outage_{};
+};
+
+} // namespace troupe::lab_cluster
