@@ -51,8 +51,9 @@ USES_CAF_INTERNALS = {
     "actors/peer/peer_link", "actors/peer/peer_network", "actors/peer/peer_scribe", "actors/peer/peer_system",
     "actors/sim/cluster/cluster_checks", "actors/sim/core/stage",
     "actors/watch/watcher/job_train", "actors/include/troupe/mesh/interface", "actors/mesh/codec",
-    "actors/include/troupe/mesh/layout", "actors/mesh/delivery", "actors/watch/remote/remote_port",
+    "actors/include/troupe/mesh/std_inspect", "actors/mesh/delivery", "actors/watch/remote/remote_port",
     "actors/node/wiring/embedded_edge", "actors/peer/peer_manager", "actors/peer/raft_codec", "actors/raft/forward",
+    "actors/include/troupe/lab/node", "actors/include/troupe/mesh/layout",
 }
 
 

@@ -9,17 +9,18 @@ namespace {
 
 /// CAF does not read the content of a message that it skips for an `await`, or returns to its
 /// sender when the actor ends.
-class withdrawable_element final : public caf::mailbox_element {
+class conditional_element final : public caf::mailbox_element {
 public:
-  withdrawable_element(caf::strong_actor_ptr from, caf::message_id id, caf::message content,
-                       std::shared_ptr<delivery> state)
+  conditional_element(caf::strong_actor_ptr from, caf::message_id id, caf::message content,
+                      std::function<bool()> admit)
       : mailbox_element{std::move(from), id, {}}, content_{std::move(content)},
-        state_{std::move(state)} {}
+        admit_{std::move(admit)} {}
 
   caf::type_erased_tuple& content() override {
-    if (!state_->begin())
+    read();
+    if (is_ignored_)
       mid = caf::make_message_id();
-    return read();
+    return content_;
   }
 
   const caf::type_erased_tuple& content() const override {
@@ -36,21 +37,21 @@ public:
 
 private:
   caf::message& read() const {
-    if (!std::exchange(is_read_, true) && !state_->begin())
+    if (admit_ && !std::exchange(admit_, nullptr)()) {
+      is_ignored_ = true;
       content_ = ignored_message();
+    }
     return content_;
   }
 
   mutable caf::message content_;
-  mutable bool is_read_ = false;
-  std::shared_ptr<delivery> state_;
+  mutable bool is_ignored_ = false;
+  mutable std::function<bool()> admit_;
 };
 
 } // namespace
 
 bool delivery::begin() {
-  if (!has_progress_->load(std::memory_order_relaxed))
-    *has_progress_ = true;
   return decide(state::begun);
 }
 
@@ -69,10 +70,10 @@ caf::message ignored_message() {
   return caf::make_message(caf::timeout_msg{caf::receive_atom_v, 0});
 }
 
-caf::mailbox_element_ptr make_withdrawable(caf::strong_actor_ptr sender, caf::message_id id,
-                                           caf::message content, std::shared_ptr<delivery> state) {
+caf::mailbox_element_ptr make_conditional(caf::strong_actor_ptr sender, caf::message_id id,
+                                          caf::message content, std::function<bool()> admit) {
   return caf::mailbox_element_ptr{
-    new withdrawable_element{std::move(sender), id, std::move(content), std::move(state)}};
+    new conditional_element{std::move(sender), id, std::move(content), std::move(admit)}};
 }
 
 } // namespace troupe::meshes

@@ -4,8 +4,7 @@
 #include <caf/mailbox_element.hpp>
 #include <caf/message.hpp>
 #include <cstdint>
-#include <memory>
-#include <utility>
+#include <functional>
 
 namespace troupe::meshes {
 
@@ -13,9 +12,7 @@ namespace troupe::meshes {
 /// Thread-safe.
 class delivery {
 public:
-  /// `begin` sets the flag.
-  explicit delivery(std::shared_ptr<std::atomic<bool>> has_progress)
-      : has_progress_{std::move(has_progress)} {}
+  delivery(caf::actor_id to, std::uint32_t frame_depth) : receiver{to}, depth{frame_depth} {}
 
   /// Each returns false if the other came first.
   bool begin();
@@ -25,21 +22,29 @@ public:
     return state_ == state::begun;
   }
 
+  const caf::actor_id receiver;
+  const std::uint32_t depth;
+  /// The actor has reached the request too late.
+  std::atomic<bool> is_overdue = false;
+  /// The actor has skipped the request, a reminder that it no longer has.
+  std::atomic<bool> is_obsolete = false;
+  /// It has a response that is not an error.
+  std::atomic<bool> has_succeeded = false;
+
 private:
   enum class state : std::uint8_t { queued, begun, withdrawn };
 
   bool decide(state wanted);
 
-  const std::shared_ptr<std::atomic<bool>> has_progress_;
   std::atomic<state> state_ = state::queued;
 };
 
 /// Returns a message that an actor consumes without calling any of the user's handlers.
 caf::message ignored_message();
 
-/// Returns a request that begins when its actor first reads it. If it has been withdrawn, the actor
-/// reads an `ignored_message` instead.
-caf::mailbox_element_ptr make_withdrawable(caf::strong_actor_ptr sender, caf::message_id id,
-                                           caf::message content, std::shared_ptr<delivery> state);
+/// Returns a message that calls `admit` in its actor, when that first reads it. If the result is
+/// false, the actor reads an `ignored_message` instead.
+caf::mailbox_element_ptr make_conditional(caf::strong_actor_ptr sender, caf::message_id id,
+                                          caf::message content, std::function<bool()> admit);
 
 } // namespace troupe::meshes

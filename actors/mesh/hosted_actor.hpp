@@ -1,5 +1,6 @@
 #pragma once
 
+#include "actors/mesh/entity_state.hpp"
 #include "actors/mesh/router.hpp"
 #include "messages/clock.hpp"
 
@@ -73,6 +74,8 @@ struct hosted_actor {
   const std::string id;
   /// The actor has asked for its guard or token, so it may write without `ownership::commit`.
   std::atomic<bool> has_own_writes = false;
+  /// Set for a durable actor, before it starts.
+  std::unique_ptr<entity_state> state = nullptr;
 
   /// Null once the actor has ended.
   caf::strong_actor_ptr handle = {};
@@ -88,6 +91,9 @@ struct hosted_actor {
   bool has_served = false;
   /// It gets no further request, and an exit message when it has none.
   bool is_stopping = false;
+  /// Its exit message waits for a snapshot or a commit of its state.
+  bool is_saving = false;
+  bool has_exit_message = false;
 };
 
 } // namespace troupe::meshes

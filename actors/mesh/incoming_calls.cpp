@@ -4,6 +4,7 @@
 #include "actors/mesh/codec.hpp"
 #include "actors/mesh/reminder_key.hpp"
 #include "actors/mesh/response_forwarder.hpp"
+#include "actors/mesh/state_saver.hpp"
 
 #include <algorithm>
 #include <fmt/format.h>
@@ -18,6 +19,12 @@ frame response_frame(frame::Kind kind, std::uint64_t id, std::string payload = {
   response.set_id(id);
   response.set_payload(std::move(payload));
   return response;
+}
+
+/// Returns null unless the call is a request that an actor has delegated.
+const delivery* delegated_request(const caf::strong_actor_ptr& sender) {
+  const auto* forwarder = sender ? dynamic_cast<const response_forwarder*>(sender->get()) : nullptr;
+  return forwarder != nullptr ? forwarder->request.get() : nullptr;
 }
 
 } // namespace
@@ -45,9 +52,10 @@ void incoming_calls::serve(link_id link, const frame& request, const interface_t
       || 2 * actor->request_bytes >= limits.max_buffered_bytes)
     return refuse(link, request, overloaded, "the actor has too many requests in progress");
   std::string key;
+  std::optional<reminder> due;
   if (is_reminder(*type) && request.attempt() > 0 && actor->shard) {
-    const auto& due = content->get_as<reminder>(0);
-    key = reminder_key(actor->shard->reminders, due.due, actor->id, due.name);
+    due = content->get_as<reminder>(0);
+    key = reminder_key(actor->shard->reminders, due->due, actor->id, due->name);
     const auto all = calls_of(*actor);
     const auto same = std::ranges::find(all, key, [](const auto& each) { return each.second.key; });
     if (same != all.end() && same->second.frame_id == request.id() && same->second.link == link)
@@ -58,15 +66,8 @@ void incoming_calls::serve(link_id link, const frame& request, const interface_t
 
   const call_id id{actor->handle->id(), ++last_call_};
   const auto depth = std::min(request.depth(), max_depth);
-  auto& added = calls_[id] = {link,
-                              request.id(),
-                              &*type,
-                              bytes,
-                              actor,
-                              depth,
-                              std::make_shared<delivery>(context_.inbox->has_progress)};
-  if (const auto limit = request.begin_within_ms(); limit > 0 && limit <= UINT32_MAX)
-    added.begin_by = context_.now() + std::chrono::milliseconds{limit};
+  auto& added = calls_[id] = {link,  request.id(), &*type,
+                              bytes, actor,        std::make_shared<delivery>(id.first, depth)};
   payload_bytes_ += bytes;
   ++actor->requests;
   actor->request_bytes += bytes;
@@ -75,16 +76,37 @@ void incoming_calls::serve(link_id link, const frame& request, const interface_t
     counts.resize(std::max<std::size_t>(counts.size(), depth + 1));
     ++counts[depth];
   }
-  added.held = make_withdrawable(
+  added.held = make_conditional(
     response_forwarder::make(
       context_.inbox, [this, id](const caf::message& response) { on_response(id, response); },
-      depth + 1),
-    context_.self->new_request_id(caf::message_priority::normal), std::move(*content), added.state);
+      added.state),
+    context_.self->new_request_id(caf::message_priority::normal), std::move(*content),
+    admission_of(added, request.begin_within_ms(), std::move(due)));
   added.key = std::move(key);
   if (!added.key.empty())
     read_key(id, added);
   else if (!actor->is_starting)
     enqueue(id, added);
+}
+
+std::function<bool()> incoming_calls::admission_of(const call& request,
+                                                   std::uint64_t begin_within_ms,
+                                                   std::optional<reminder> due) const {
+  const auto begin_by = begin_within_ms > 0 && begin_within_ms <= UINT32_MAX
+                          ? context_.now() + std::chrono::milliseconds{begin_within_ms}
+                          : time_point::max();
+  return [begin_by, due = std::move(due), state = request.state, actor = request.actor,
+          inbox = context_.inbox] {
+    if (!inbox->has_progress->load(std::memory_order_relaxed))
+      *inbox->has_progress = true;
+    if (actor->state)
+      actor->state->send_snapshot_if_due();
+    state->is_overdue = inbox->steady_now() > begin_by;
+    if (state->is_overdue || !state->begin())
+      return false;
+    state->is_obsolete = due && actor->state && !actor->state->begin_reminder(*due, state);
+    return !state->is_obsolete;
+  };
 }
 
 void incoming_calls::read_key(call_id id, call& request) {
@@ -120,7 +142,7 @@ void incoming_calls::release(const hosted_actor& actor) {
 void incoming_calls::enqueue(call_id id, call& request) {
   const auto& actor = *request.actor;
   actor.handle->enqueue(std::move(request.held), context_.self->context());
-  request.is_in_handler = is_reminder(*request.type) && actor.shard;
+  request.is_in_handler = is_reminder(*request.type) && actor.shard && !actor.state;
   if (!request.is_in_handler)
     return;
   // Directly behind the reminder, so that it does not wait for later requests.
@@ -142,23 +164,32 @@ incoming_calls::calls_of(const hosted_actor& actor) {
   return {calls_.lower_bound({id, 0}), calls_.lower_bound({id + 1, 0})};
 }
 
-void incoming_calls::on_started(hosted_actor& actor) {
-  actor.is_starting = false;
-  release(actor);
+void incoming_calls::start(const std::shared_ptr<hosted_actor>& actor) {
+  context_.after_mailbox(actor->handle, [this, actor] {
+    actor->is_starting = false;
+    release(*actor);
+  });
+}
+
+caf::actor_id incoming_calls::author_of_call(const caf::strong_actor_ptr& sender) const {
+  if (!sender || sender->home_system != &context_.self->system())
+    return 0;
+  const auto* delegated = delegated_request(sender);
+  return delegated != nullptr ? delegated->receiver : sender->id();
 }
 
 std::uint32_t incoming_calls::depth_of_call(const caf::strong_actor_ptr& sender) const {
   if (!sender || calls_.empty())
     return 0;
-  if (const auto* delegated = dynamic_cast<const response_forwarder*>(sender->get()))
-    return delegated->depth;
+  if (const auto* delegated = delegated_request(sender))
+    return delegated->depth + 1;
   std::uint32_t depth = 0;
   // The requests of an actor that is starting wait for its calls too.
   for (auto it = calls_.lower_bound({sender->id(), 0});
        it != calls_.end() && it->first.first == sender->id()
        && (it->second.held || it->second.state->has_begun());
        ++it)
-    depth = std::max(depth, it->second.depth + 1);
+    depth = std::max(depth, it->second.state->depth + 1);
   return depth;
 }
 
@@ -180,7 +211,13 @@ void incoming_calls::ask_to_retry(link_id link, const frame& request) const {
 }
 
 void incoming_calls::stop_when_idle(hosted_actor& actor) const {
-  if (!std::exchange(actor.is_stopping, true) && actor.requests == 0)
+  actor.is_stopping = true;
+  exit_if_done(actor);
+}
+
+void incoming_calls::exit_if_done(hosted_actor& actor) const {
+  if (actor.is_stopping && actor.requests == 0 && !actor.is_saving
+      && !std::exchange(actor.has_exit_message, true))
     context_.self->send_exit(actor.handle, caf::exit_reason::user_shutdown);
 }
 
@@ -200,17 +237,6 @@ void incoming_calls::withdraw_all(const hosted_actor& actor) {
   for (auto it = all.begin(); it != all.end();)
     if (const auto each = it++; !each->second.state->has_begun())
       send_back(each);
-}
-
-void incoming_calls::refuse_overdue(const hosted_actor& actor) {
-  const auto all = calls_of(actor);
-  const auto now = context_.now();
-  for (auto it = all.begin(); it != all.end();)
-    if (const auto each = it++; each->second.begin_by < now && each->second.state->withdraw()) {
-      send_error(each->second.link, each->second.frame_id,
-                 refusal(kv::error_code::overloaded, "waited too long in the actor's mailbox"));
-      remove(each);
-    }
 }
 
 void incoming_calls::send_back(call_map::iterator withdrawn) {
@@ -243,10 +269,21 @@ void incoming_calls::on_response(call_id id, const caf::message& response) {
   if (found == calls_.end())
     return;
   auto& request = found->second;
-  if (request.state->withdraw()) {
+  if (request.state->is_overdue) {
+    send_error(request.link, request.frame_id,
+               refusal(kv::error_code::overloaded, "waited too long in the actor's mailbox"));
+    remove(found);
+  } else if (request.state->withdraw()) {
     // The actor has ended. The supervisor of a shard learns why, and decides.
     if (!request.actor->shard)
       send_back(found);
+  } else if (const auto& state = request.actor->state) {
+    state->saver->hold(
+      state->actor_id,
+      [this, id, held = request.state->is_obsolete ? caf::message{} : response](bool is_saved) {
+        if (is_saved) // Otherwise the actor is ending, which fails its requests.
+          finish(id, held);
+      });
   } else if (request.is_in_handler) {
     // The response deletes the reminder, so it waits for the commits that the handler has started.
     request.response = response;
@@ -288,9 +325,6 @@ void incoming_calls::finish(call_id id, const caf::message& response) {
   else if (!done.key.empty() && done_keys_.insert(done.key).second)
     context_.after(std::chrono::seconds{2}, [this, key = done.key] { done_keys_.erase(key); });
   done.actor->has_served = true;
-  // Under lasting overload, the actor would otherwise serve only requests that have timed out.
-  if (done.begin_by < context_.now())
-    refuse_overdue(*done.actor);
   remove(found);
 }
 
@@ -301,12 +335,13 @@ void incoming_calls::remove(call_map::iterator done) {
   payload_bytes_ -= request.payload_bytes;
   actor.idle_sweeps = 0;
   actor.request_bytes -= request.payload_bytes;
-  if (--actor.requests == 0 && actor.is_stopping)
-    context_.self->send_exit(actor.handle, caf::exit_reason::user_shutdown);
+  --actor.requests;
+  exit_if_done(actor);
   if (const auto& shard = actor.shard) {
-    --shard->requests_by_depth[request.depth];
+    --shard->requests_by_depth[request.state->depth];
     // The shard may have admitted many calls that none of its remaining requests waits for.
-    if (shard->state == hosted_shard::phase::draining && shard->requests(request.depth + 1) == 0)
+    if (shard->state == hosted_shard::phase::draining
+        && shard->requests(request.state->depth + 1) == 0)
       context_.after({}, [this, shard] { drain(*shard); });
   }
 }

@@ -29,6 +29,10 @@ public:
   /// Returns the `frame::depth` of a call that `sender` makes now.
   std::uint32_t depth_of_call(const caf::strong_actor_ptr& sender) const;
 
+  /// Returns the actor behind the sender of a call, which may have delegated a request. 0 if it is
+  /// not in this actor system.
+  caf::actor_id author_of_call(const caf::strong_actor_ptr& sender) const;
+
   /// Whether a request in progress in the shard may be waiting for this one.
   static bool may_be_awaited(const hosted_shard& shard, const frame& request);
 
@@ -41,11 +45,12 @@ public:
               const std::string& reason) const;
   void ask_to_retry(link_id link, const frame& request) const;
 
-  /// Passes the actor the requests that came while it was starting.
-  void on_started(hosted_actor& actor);
+  /// Starts the actor, and then passes it the requests that came while it `is_starting`.
+  void start(const std::shared_ptr<hosted_actor>& actor);
 
-  /// Sends the actor an exit message once it has no request.
+  /// Sends the actor an exit message once it has no request, and is not saving.
   void stop_when_idle(hosted_actor& actor) const;
+  void exit_if_done(hosted_actor& actor) const;
 
   /// Withdraws the requests that no actor has begun, and stops the actors after the others.
   void drain(const hosted_shard& shard);
@@ -67,9 +72,7 @@ private:
     const signature* type;
     std::size_t payload_bytes;
     std::shared_ptr<hosted_actor> actor;
-    std::uint32_t depth;
     std::shared_ptr<delivery> state;
-    time_point begin_by = time_point::max();
     /// Set while the actor is starting, or a reminder's key is being read.
     caf::mailbox_element_ptr held = nullptr;
     /// For a reminder from a `reminder_sender`.
@@ -88,6 +91,9 @@ private:
 
   /// The range stays valid while its calls are removed one by one.
   std::ranges::subrange<call_map::iterator> calls_of(const hosted_actor& actor);
+  /// Returns the check that the actor makes before it begins a request.
+  std::function<bool()> admission_of(const call& request, std::uint64_t begin_within_ms,
+                                     std::optional<reminder> due) const;
   /// Drops a reminder that is no longer stored. A former sender may have finished it.
   void read_key(call_id id, call& request);
   /// Enqueues the held requests that may begin. Reminders keep their order.
@@ -95,8 +101,6 @@ private:
   void enqueue(call_id id, call& request);
   void on_response(call_id id, const caf::message& response);
   void withdraw_all(const hosted_actor& actor);
-  /// Refuses the requests that the actor should have begun by now.
-  void refuse_overdue(const hosted_actor& actor);
   /// Responds to a request that has been withdrawn.
   void send_back(call_map::iterator withdrawn);
   /// Finishes with an error unless the shard's guard still holds.

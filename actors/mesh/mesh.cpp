@@ -72,6 +72,36 @@ const caf::strong_actor_ptr& ownership::router() const {
   return actor_->shard->inbox->router;
 }
 
+durable_base::durable_base(ownership owner, std::shared_ptr<void> value, meshes::state_type type)
+    : ownership{std::move(owner)} {
+  actor_->state = std::make_unique<meshes::entity_state>(*actor_, std::move(value), type);
+}
+
+void durable_base::remind(const std::string& name, reminder::time due) const {
+  ownership::remind(name, due); // Checks the arguments.
+  actor_->state->set_reminder(name, due);
+}
+
+void durable_base::remind(const std::string& name, std::chrono::milliseconds delay) const {
+  remind(name, now() + clients::bounded(delay));
+}
+
+void durable_base::cancel_reminder(const std::string& name) const {
+  actor_->state->set_reminder(name, std::nullopt);
+}
+
+void durable_base::touch() const {
+  actor_->state->touch();
+}
+
+void durable_base::erase_key() const {
+  actor_->state->erase();
+}
+
+bool durable_base::is_loaded() const {
+  return actor_->state->is_loaded;
+}
+
 const caf::strong_actor_ptr& mesh::router() const {
   meshes::require(inbox_ != nullptr, "this mesh is empty or has been moved from");
   return inbox_->router;

@@ -24,9 +24,9 @@ void outgoing_calls::add(proxied_message message, caf::response_promise promise,
   using enum kv::error_code;
   const auto& limits = context_.options;
   const auto id = ++last_id_;
-  auto& added =
-    calls_[id] = {queues_.try_emplace(std::move(message.to)).first, message.type,
-                  std::move(promise), context_.now() + clients::bounded(limits.timeout)};
+  const auto limit = clients::bounded(message.timeout);
+  auto& added = calls_[id] = {queues_.try_emplace(std::move(message.to)).first, message.type,
+                              std::move(promise), message.sent + limit, limit / 5};
   auto& [to, waiting] = *added.to;
   added.request.set_id(id);
   added.request.set_payload(std::move(message.payload));
@@ -51,14 +51,15 @@ void outgoing_calls::add(proxied_message message, caf::response_promise promise,
   if (to.attempt > 0) {
     added.deadline = time_point::max();
     repeat_frame_later(id);
+  } else {
+    deadlines_.emplace(added.deadline, id);
   }
   send_queue(waiting);
   if (const auto& unsent = loads_[std::nullopt];
       !added.sent_on
       && (unsent.calls > limits.max_requests || unsent.bytes > limits.max_buffered_bytes))
     fail(id, overloaded, "too many messages are waiting: " + waiting.reason);
-  if (!has_expiry_timer_)
-    expire();
+  schedule_expiry();
 }
 
 void outgoing_calls::repeat_frame_later(std::uint64_t id) {
@@ -72,10 +73,6 @@ void outgoing_calls::repeat_frame_later(std::uint64_t id) {
   });
 }
 
-std::chrono::nanoseconds outgoing_calls::time_to_respond() const {
-  return clients::bounded(context_.options.timeout) / 5;
-}
-
 std::optional<std::string> outgoing_calls::try_send(call& unsent) {
   const auto& limits = context_.options;
   const auto& [to, waiting] = *unsent.to;
@@ -83,6 +80,9 @@ std::optional<std::string> outgoing_calls::try_send(call& unsent) {
     return "its owner is not running it";
   if (waiting.sent - waiting.sent_to_former_owners >= limits.window)
     return "the actor has not responded to earlier messages";
+  const auto left = unsent.deadline - context_.now();
+  if (left.count() <= 0)
+    return waiting.reason.empty() ? "this process was too busy to send it" : waiting.reason;
   const auto* address = &to.address;
   unsent.request.set_run(to.run);
   if (to.actor == 0) {
@@ -104,8 +104,7 @@ std::optional<std::string> outgoing_calls::try_send(call& unsent) {
     link = *state.id;
   }
   if (!unsent.promise.async() && to.attempt == 0) {
-    const auto left = unsent.deadline - context_.now();
-    const auto limit = std::max(left - time_to_respond(), left / 2);
+    const auto limit = std::max(left - unsent.time_to_respond, left / 2);
     unsent.request.set_begin_within_ms(
       static_cast<std::uint64_t>(std::max<std::int64_t>(limit / std::chrono::milliseconds{1}, 1)));
   }
@@ -246,8 +245,10 @@ void outgoing_calls::on_response(link_id link, const frame& response) {
     return send_queue(waiting);
   }
   // Under lasting overload, each call would otherwise be sent just before its deadline.
-  while (!waiting.unsent.empty()
-         && calls_.at(*waiting.unsent.begin()).deadline - context_.now() < time_to_respond())
+  const auto is_late = [this](const call& next) {
+    return next.deadline - context_.now() < next.time_to_respond;
+  };
+  while (!waiting.unsent.empty() && is_late(calls_.at(*waiting.unsent.begin())))
     fail(*waiting.unsent.begin(), kv::error_code::overloaded, "waited too long: " + waiting.reason);
   const bool has_more = !waiting.unsent.empty();
   if (response.kind() != frame::RESULT)
@@ -260,24 +261,28 @@ void outgoing_calls::on_response(link_id link, const frame& response) {
     send_queue(waiting);
 }
 
+void outgoing_calls::schedule_expiry() {
+  if (deadlines_.empty() || deadlines_.begin()->first >= next_expiry_)
+    return;
+  next_expiry_ = deadlines_.begin()->first;
+  context_.after(std::chrono::ceil<std::chrono::milliseconds>(next_expiry_ - context_.now()),
+                 [this, due = next_expiry_] {
+                   if (due == next_expiry_)
+                     expire();
+                 });
+}
+
 void outgoing_calls::expire() {
-  const auto now = context_.now();
-  auto next = calls_.lower_bound(first_expiring_);
-  while (next != calls_.end()
-         && (next->second.deadline <= now || next->second.deadline == time_point::max())) {
-    const auto& [id, oldest] = *next++;
-    first_expiring_ = id;
-    if (oldest.deadline > now)
-      continue;
+  while (!deadlines_.empty() && deadlines_.begin()->first <= context_.now()) {
+    const auto id = deadlines_.begin()->second;
+    const auto& oldest = calls_.at(id);
     const auto reason = oldest.sent_on ? "no response" : oldest.to->second.reason;
     if (!oldest.sent_on && !oldest.promise.async())
       context_.report(fmt::format("cannot send to {}: {}", label_of(oldest.to->first), reason));
     fail(id, kv::error_code::timeout, "timed out: " + reason);
   }
-  has_expiry_timer_ = next != calls_.end();
-  if (has_expiry_timer_)
-    context_.after(std::chrono::ceil<std::chrono::milliseconds>(next->second.deadline - now),
-                   [this] { expire(); });
+  next_expiry_ = time_point::max();
+  schedule_expiry();
 }
 
 void outgoing_calls::cancel() {
@@ -322,6 +327,7 @@ void outgoing_calls::finish(std::uint64_t id, caf::expected<caf::message> respon
                                 describe(context_.self->system(), response.error())));
   else if (!done.promise.async() || !response->empty())
     done.promise.deliver(std::move(response));
+  deadlines_.erase({done.deadline, id});
   uncount(done);
   if (const auto& rest = done.to->second; rest.sent == 0 && rest.unsent.empty())
     queues_.erase(done.to);

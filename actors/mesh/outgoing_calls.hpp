@@ -10,6 +10,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 
 namespace troupe::meshes {
 
@@ -59,6 +60,8 @@ private:
     const signature* type = nullptr;
     caf::response_promise promise;
     time_point deadline;
+    /// Under overload, a call with less time left is refused instead of begun.
+    std::chrono::nanoseconds time_to_respond;
     frame request = {};
     /// Set while the request may be running.
     std::optional<link_id> sent_on = {};
@@ -85,8 +88,6 @@ private:
   /// For a reminder, whose response a full connection may drop. Its owner ignores the frame while
   /// it serves the reminder.
   void repeat_frame_later(std::uint64_t id);
-  /// Under overload, a call with less time left is refused instead of begun.
-  std::chrono::nanoseconds time_to_respond() const;
   /// Returns the reason if the call must wait.
   std::optional<std::string> try_send(call& unsent);
   void send_queue(queue& waiting);
@@ -95,6 +96,7 @@ private:
   /// Makes a call that has reached no actor wait again.
   void take_back(call& sent);
   void schedule_retry();
+  void schedule_expiry();
   void expire();
   /// Fails the calls to former owners whose lease had ended at the previous check.
   void check_former_owners(const std::set<lease_id>& ended);
@@ -107,10 +109,10 @@ private:
   router_context& context_;
   /// Starts at random, so that a response to an earlier run matches no call.
   std::uint64_t last_id_;
-  /// By id, which is also the order of their deadlines if they have one.
   std::map<std::uint64_t, call> calls_;
-  /// No call before this one has a deadline.
-  std::uint64_t first_expiring_ = 0;
+  std::set<std::pair<time_point, std::uint64_t>> deadlines_;
+  /// Of the one expiry timer that counts.
+  time_point next_expiry_ = time_point::max();
   queue_map queues_;
   /// By `call::sent_on`. Each has its own limits, so a lost process does not block the others.
   std::map<std::optional<link_id>, load> loads_;
@@ -120,7 +122,6 @@ private:
   /// The number of the one retry timer that counts, if it is running.
   std::optional<std::uint64_t> retry_timer_;
   std::uint64_t last_timer_ = 0;
-  bool has_expiry_timer_ = false;
   bool checks_former_owners_ = false;
 };
 

@@ -84,11 +84,33 @@ void reachability_check::check_own_address() {
         });
 }
 
+void reachability_check::revoke_predecessors() {
+  for (const auto& [key, entry] : context_.keys.entries()) {
+    const auto& other = entry.record;
+    // Each machine has its own loopback addresses.
+    if (key.in != mesh_key::section::processes || other.run() == context_.run
+        || other.address() != context_.network->address()
+        || (other.host() != context_.host && !context_.network->is_address_unique())
+        || !predecessors_.insert(entry.lease).second)
+      continue;
+    context_.log(false,
+                 fmt::format("revoking the lease of process {} on {:?}, which had this address",
+                             other.pid(), other.host()));
+    // After a failure, the lease expires.
+    context_.self->request(context_.store, caf::infinite, kv::release{entry.lease})
+      .then([](kv::done) {},
+            [this](const caf::error& failure) {
+              context_.report(fmt::format("cannot revoke the lease of a former process: {}",
+                                          kv::to_error(failure).what()));
+            });
+  }
+}
+
 std::set<std::string> reachability_check::older_addresses() const {
   std::set<std::string> addresses;
   for (const auto& [key, entry] : context_.keys.entries())
     if (key.in == mesh_key::section::offers && entry.record.run() != 0
-        && addresses.size() < max_called)
+        && !predecessors_.contains(entry.lease) && addresses.size() < max_called)
       addresses.insert(entry.record.address());
   return addresses;
 }
@@ -101,6 +123,8 @@ void reachability_check::on_offers_changed() {
 
 void reachability_check::check_others() {
   phase_ = phase::others;
+  if (has_reached_itself_ || context_.options.advertise.empty())
+    revoke_predecessors();
   const auto addresses = older_addresses();
   if (addresses.empty())
     return conclude({});

@@ -16,7 +16,7 @@ namespace troupe::meshes {
 /// Finds a wrong address or wrong TLS settings before the process takes a share that its callers
 /// cannot reach. It calls the process's own advertised address, and then the processes that host
 /// anything already, until one responds and calls it back. It stores the result in the process's
-/// key.
+/// key. It also revokes the lease of a crashed predecessor at the same address.
 class reachability_check {
 public:
   reachability_check(router_context& context, registrar& keys, incoming_calls& calls,
@@ -51,6 +51,8 @@ private:
   /// Calls another process for its own check.
   void call_back(link_id link, const frame& request);
   void check_own_address();
+  /// @pre this process holds its advertised address.
+  void revoke_predecessors();
   std::set<std::string> older_addresses() const;
   void check_others();
   /// Repeats the check later, unless `problem` is empty.
@@ -63,6 +65,8 @@ private:
   std::string problem_ = "is checking its address";
   /// Each result has its own key, because the registrar replaces no value.
   std::optional<mesh_key> key_;
+  /// The leases at this address that it has begun to revoke.
+  std::set<lease_id> predecessors_;
   std::uint64_t results_ = 0;
   phase phase_ = phase::unstarted;
   bool has_reached_itself_ = false;

@@ -11,18 +11,18 @@
 namespace troupe::meshes {
 
 caf::strong_actor_ptr response_forwarder::make(std::shared_ptr<router_inbox> inbox,
-                                               handler on_response, std::uint32_t delegated_depth) {
+                                               handler on_response, std::shared_ptr<delivery> of) {
   auto& system = *inbox->router->home_system;
   caf::actor_config config;
   return caf::make_actor<response_forwarder, caf::strong_actor_ptr>(
     system.next_actor_id(), system.node(), &system, config, std::move(inbox),
-    std::move(on_response), delegated_depth);
+    std::move(on_response), std::move(of));
 }
 
 response_forwarder::response_forwarder(caf::actor_config& config,
                                        std::shared_ptr<router_inbox> inbox, handler on_response,
-                                       std::uint32_t delegated_depth)
-    : monitorable_actor{config}, depth{delegated_depth}, inbox_{std::move(inbox)},
+                                       std::shared_ptr<delivery> of)
+    : monitorable_actor{config}, request{std::move(of)}, inbox_{std::move(inbox)},
       on_response_{std::move(on_response)} {}
 
 response_forwarder::~response_forwarder() {
@@ -45,6 +45,10 @@ response_forwarder::~response_forwarder() {
 void response_forwarder::enqueue(caf::mailbox_element_ptr element, caf::execution_unit* unit) {
   if (!element->mid.is_response() || is_done_.test_and_set())
     return;
+  const auto& response = std::as_const(*element).content();
+  if (request)
+    request->has_succeeded =
+      !response.match_elements<caf::error>() || !response.get_as<caf::error>(0);
   // Another system's scheduler must not run the router.
   inbox_->router->enqueue(nullptr, caf::make_message_id(),
                           caf::make_message(continuation{std::bind_front(

@@ -1,11 +1,11 @@
 #pragma once
 
+#include "actors/mesh/delivery.hpp"
 #include "actors/mesh/router_inbox.hpp"
 
 #include <atomic>
 #include <caf/message.hpp>
 #include <caf/monitorable_actor.hpp>
-#include <cstdint>
 #include <functional>
 #include <memory>
 
@@ -19,16 +19,16 @@ public:
 
   /// `on_response` runs in the router.
   static caf::strong_actor_ptr make(std::shared_ptr<router_inbox> inbox, handler on_response,
-                                    std::uint32_t delegated_depth = 0);
+                                    std::shared_ptr<delivery> of = nullptr);
 
   response_forwarder(caf::actor_config& config, std::shared_ptr<router_inbox> inbox,
-                     handler on_response, std::uint32_t delegated_depth);
+                     handler on_response, std::shared_ptr<delivery> of);
   ~response_forwarder() override;
 
   void enqueue(caf::mailbox_element_ptr element, caf::execution_unit* unit) override;
 
-  /// `frame::depth` of the request when it reaches a proxy.
-  const std::uint32_t depth;
+  /// Null for a message of the router's own.
+  const std::shared_ptr<delivery> request;
 
 private:
   std::shared_ptr<router_inbox> inbox_;

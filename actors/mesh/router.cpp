@@ -155,14 +155,26 @@ private:
   }
 
   void on_proxied(proxied_message& message) {
-    auto& inbox = *context_.inbox;
-    --inbox.messages;
-    inbox.bytes -= message.payload.size();
-    if (const auto count = inbox.dropped.exchange(0))
+    if (const auto count = context_.inbox->dropped.exchange(0))
       context_.report("a one-way message failed: this process sends faster than its mesh can route",
                       count);
-    const auto depth = incoming_.depth_of_call(context_.self->current_sender());
-    outgoing_.add(std::move(message), promise(), depth);
+    const auto sender = context_.self->current_sender();
+    const auto author = incoming_.author_of_call(sender);
+    const bool is_urgent = context_.self->current_message_id().is_urgent_message();
+    auto send = [this, depth = incoming_.depth_of_call(sender), message = std::move(message),
+                 response = promise()](bool is_saved) mutable {
+      --context_.inbox->messages;
+      context_.inbox->bytes -= message.payload.size();
+      if (is_saved)
+        outgoing_.add(std::move(message), std::move(response), depth);
+      else if (!response.async())
+        response.deliver(refusal(kv::error_code::canceled, "the sender's state was not saved"));
+    };
+    // An urgent message may have overtaken an earlier snapshot of its sender.
+    if (is_urgent)
+      context_.after({}, [=, this] { services_.saver().hold(author, send); });
+    else
+      services_.saver().hold(author, std::move(send));
   }
 
   void on_frame(link_id link, const frame& content) {

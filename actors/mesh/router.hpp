@@ -1,6 +1,7 @@
 #pragma once
 
 #include "actors/mesh/transport.hpp"
+#include "messages/clock.hpp"
 
 #include <cstdint>
 #include <functional>
@@ -33,6 +34,8 @@ struct destination {
 /// A message to a proxy, with the original sender and request id.
 struct proxied_message {
   destination to;
+  time_point sent;
+  std::chrono::milliseconds timeout{};
   /// Null if the message cannot be serialized.
   const signature* type = nullptr;
   std::string payload = {};

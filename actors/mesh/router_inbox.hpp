@@ -12,7 +12,15 @@ namespace troupe::meshes {
 struct router_inbox {
   explicit router_inbox(const router_config& config)
       : max_messages{config.options.max_requests}, max_bytes{config.options.max_buffered_bytes},
-        wall_clock{config.wall_clock} {}
+        timeout{config.options.timeout}, wall_clock{config.wall_clock} {}
+
+  /// Runs `callback` in the router, unless that has exited.
+  void post(std::function<void()> callback) const;
+
+  /// Reads the router's clock.
+  time_point steady_now() const {
+    return router->home_system->clock().now();
+  }
 
   reminder::time now() const {
     return std::chrono::floor<std::chrono::milliseconds>(wall_clock());
@@ -22,6 +30,7 @@ struct router_inbox {
   /// a flood can neither exhaust the memory nor delay the notice of a lost lease.
   const std::size_t max_messages;
   const std::size_t max_bytes;
+  const std::chrono::milliseconds timeout;
   const std::function<std::chrono::system_clock::time_point()> wall_clock;
   /// Set before the inbox is shared.
   caf::strong_actor_ptr router = {};

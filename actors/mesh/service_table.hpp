@@ -42,6 +42,10 @@ public:
     supervisor_.commit(std::move(request), std::move(promise));
   }
 
+  state_saver& saver() {
+    return supervisor_.saver();
+  }
+
   /// Follows a change of the directory or the lease, for one name or for all.
   void on_changed(const std::optional<std::string>& name);
 

@@ -4,8 +4,8 @@
 #include "actors/runtime/callback_scope.hpp"
 
 #include <algorithm>
-#include <caf/send.hpp>
 #include <fmt/format.h>
+#include <ranges>
 #include <variant>
 
 namespace troupe::meshes {
@@ -83,7 +83,10 @@ shard_supervisor::actor_ptr shard_supervisor::spawn(const shard_ptr& shard,
                    [this, actor](const caf::error& reason) { on_exit(actor, reason); });
   catch_exceptions(actor);
   actor->is_starting = true;
-  context_.after_mailbox(actor->handle, [this, actor] { calls_.on_started(*actor); });
+  if (actor->state)
+    saver_.load(actor);
+  else
+    calls_.start(actor);
   return actor;
 }
 
@@ -92,10 +95,8 @@ void shard_supervisor::catch_exceptions(const actor_ptr& actor) {
   unstarted.set_exception_handler([this, actor](std::exception_ptr&) {
     const auto text = "unhandled exception: " + current_exception_text();
     // Ahead of the errors of the promises that the actor drops as it ends.
-    caf::anon_send(caf::actor_cast<router_actor>(actor->shard->inbox->router),
-                   continuation{[=, this] {
-                     fail_requests(*actor, kv::error_code::other, label_of(*actor) + ": " + text);
-                   }});
+    actor->shard->inbox->post(
+      [=, this] { fail_requests(*actor, kv::error_code::other, label_of(*actor) + ": " + text); });
     return unknown_outcome(kv::error_code::other, text);
   });
 }
@@ -103,11 +104,13 @@ void shard_supervisor::catch_exceptions(const actor_ptr& actor) {
 void shard_supervisor::fail_requests(hosted_actor& actor, kv::error_code code,
                                      const std::string& reason) {
   actor.is_stopping = true;
+  saver_.close(actor);
   calls_.refuse_if_unstarted(actor, code, reason);
   calls_.fail_all(actor, code, reason);
 }
 
 void shard_supervisor::on_exit(const actor_ptr& actor, const caf::error& reason) {
+  saver_.forget(*actor);
   if (!actor->handle)
     return;
   const auto text = reason ? describe(context_.self->system(), reason) : "quit";
@@ -123,6 +126,7 @@ void shard_supervisor::on_exit(const actor_ptr& actor, const caf::error& reason)
 
 void shard_supervisor::remove(const actor_ptr& actor) {
   const auto& shard = actor->shard;
+  saver_.close(*actor);
   actor->handle = nullptr;
   shard->actors.erase(actor->id);
   --actors_;
@@ -169,10 +173,9 @@ void shard_supervisor::commit(commit_guarded request, caf::response_promise prom
   };
   const auto on_error = [=, this,
                          handles_refusal = request.handles_refusal](const caf::error& failure) {
-    if (const auto reason = kv::to_error(failure); reason.code() == kv::error_code::lock_lost)
-      kill(actor->shard, reason.what());
-    else if (!handles_refusal || !is_refusal(reason))
-      on_commit_failed(actor, reason);
+    if (const auto reason = kv::to_error(failure);
+        reason.code() != kv::error_code::lock_lost && (!handles_refusal || !is_refusal(reason)))
+      fail(actor, "a transaction", reason);
     respond(failure);
   };
   if (actor->commits > 1)
@@ -181,35 +184,57 @@ void shard_supervisor::commit(commit_guarded request, caf::response_promise prom
   if (std::ranges::any_of(txn.on_failure, is_write))
     return on_error(
       refusal(kv::error_code::invalid_argument, "the guard cannot protect a write in `otherwise`"));
-  // The read tells a failed guard from a failed condition of the user's.
-  txn.when(shard.guard).otherwise(kv::get{shard.key});
-  if (context_.fencing)
-    txn.when(kv::lease_of(shard.key) == shard.lease);
-  const auto on_result = [=, this, earlier = shard.revision](kv::txn_result& result) {
+  run_guarded({actor->shard}, std::move(txn), [=](caf::expected<kv::txn_result> result) {
+    if (result)
+      respond(std::move(*result));
+    else
+      on_error(result.error());
+  });
+}
+
+void shard_supervisor::run_guarded(const std::vector<shard_ptr>& shards, kv::txn txn,
+                                   const std::function<void(caf::expected<kv::txn_result>)>& done) {
+  std::int64_t earlier = 0;
+  for (const auto& shard : shards) {
+    // The read tells a failed guard from another failed condition.
+    txn.when(shard->guard).otherwise(kv::get{shard->key});
+    if (context_.fencing)
+      txn.when(kv::lease_of(shard->key) == shard->lease);
+    earlier = std::max(earlier, shard->revision);
+  }
+  const auto on_result = [=, this](kv::txn_result& result) {
     // A restored etcd may keep its ID, and the history of the mesh's keys.
     if (result.revision < earlier)
       context_.self->send(
         router_actor{context_.self},
         kv::lease_lost{
-          actor->shard->lease,
+          shards.front()->lease,
           kv::error{kv::error_code::lock_lost, "the store was restored: its revision has fallen"}});
-    actor->shard->revision = result.revision;
-    if (!result.succeeded) {
+    for (const auto& shard : shards | std::views::reverse) {
+      shard->revision = result.revision;
+      if (result.succeeded)
+        continue;
       const auto& lock = std::get<kv::get_result>(result.results.back()).found;
-      if (!lock || lock->create_revision != actor->shard->token
-          || lock->lease != actor->shard->lease)
-        kill(actor->shard, "the process is no longer the owner");
+      if (!lock || lock->create_revision != shard->token || lock->lease != shard->lease)
+        kill(shard, "the process is no longer the owner");
       result.results.pop_back();
     }
-    respond(std::move(result));
+    done(std::move(result));
+  };
+  const auto on_error = [=, this](const caf::error& failure) {
+    if (const auto reason = kv::to_error(failure); reason.code() == kv::error_code::lock_lost)
+      for (const auto& shard : shards)
+        kill(shard, reason.what());
+    done(failure);
   };
   context_.self->request(context_.store, caf::infinite, std::move(txn)).then(on_result, on_error);
 }
 
-void shard_supervisor::on_commit_failed(const actor_ptr& actor, const kv::error& failure) {
+void shard_supervisor::fail(const actor_ptr& actor, const char* step, const kv::error& failure) {
   if (!actor->handle)
     return;
-  const auto text = fmt::format("a transaction of {} failed: {}", label_of(*actor), failure.what());
+  const auto text = fmt::format("{} of {} failed: {}", step, label_of(*actor), failure.what());
+  saver_.close(*actor);
   stop(actor);
   fail_requests(*actor, failure.code(), text);
   // After `no_space` the write is no longer in flight, and the key could not be created again.

@@ -1,7 +1,9 @@
 #pragma once
 
 #include "actors/mesh/incoming_calls.hpp"
+#include "actors/mesh/state_saver.hpp"
 
+#include <caf/expected.hpp>
 #include <caf/response_promise.hpp>
 #include <chrono>
 #include <cstdint>
@@ -9,6 +11,7 @@
 #include <memory>
 #include <string>
 #include <utility>
+#include <vector>
 
 namespace troupe::meshes {
 
@@ -19,6 +22,7 @@ namespace troupe::meshes {
 class shard_supervisor {
 public:
   using shard_ptr = std::shared_ptr<hosted_shard>;
+  using actor_ptr = std::shared_ptr<hosted_actor>;
 
   /// `on_stopped` gets the name of a service of which a shard has reached `phase::stopped`. It is
   /// never called from within another member.
@@ -32,6 +36,13 @@ public:
              const frame& request);
   void commit(commit_guarded request, caf::response_promise promise);
 
+  /// Runs a transaction under the guards of the shards, and kills those that have lost their keys.
+  void run_guarded(const std::vector<shard_ptr>& shards, kv::txn txn,
+                   const std::function<void(caf::expected<kv::txn_result>)>& done);
+
+  /// Ends an actor whose transaction, described by `step`, has failed.
+  void fail(const actor_ptr& actor, const char* step, const kv::error& failure);
+
   /// Each of these stops a shard within `mesh_options::stop_timeout`.
   void drain(const shard_ptr& shard);
   void kill(const shard_ptr& shard, const std::string& reason);
@@ -39,9 +50,11 @@ public:
   /// Kills the actors of a shard, and does not wait for them.
   void discard(const shard_ptr& shard, const std::string& reason);
 
-private:
-  using actor_ptr = std::shared_ptr<hosted_actor>;
+  state_saver& saver() {
+    return saver_;
+  }
 
+private:
   /// Returns null if the constructor of the actor's state throws.
   actor_ptr spawn(const shard_ptr& shard, const offer_service& service, const std::string& id);
   void catch_exceptions(const actor_ptr& actor);
@@ -51,7 +64,6 @@ private:
   void on_exit(const actor_ptr& actor, const caf::error& reason);
   void stop(const actor_ptr& actor);
   void remove(const actor_ptr& actor);
-  void on_commit_failed(const actor_ptr& actor, const kv::error& failure);
   void restart(const shard_ptr& shard, const std::string& reason);
   /// Returns false if the shard has reached that phase already.
   bool begin_stop(const shard_ptr& shard, hosted_shard::phase next);
@@ -61,6 +73,7 @@ private:
   router_context& context_;
   incoming_calls& calls_;
   std::function<void(const std::string&)> on_stopped_;
+  state_saver saver_{context_, calls_, *this};
   std::size_t actors_ = 0;
   std::uint64_t last_commit_ = 0;
 };

@@ -138,6 +138,10 @@ public:
     });
   }
 
+  bool is_address_unique() const override {
+    return !is_loopback(advertised_.host);
+  }
+
   bool send(link_id id, const frame& content, const tuple_type* payload) override {
     const std::scoped_lock lock{mutex_};
     const auto found = links_.find(id);

@@ -60,6 +60,11 @@ public:
     return true;
   }
 
+  /// Returns false if processes on other machines can have the same `address()`.
+  virtual bool is_address_unique() const {
+    return true;
+  }
+
   /// Returns false, and sends nothing, if the link is closed or full. `payload` is the type of the
   /// frame's message, if it has one.
   virtual bool send(link_id link, const frame& content, const tuple_type* payload) = 0;

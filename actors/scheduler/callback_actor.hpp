@@ -21,6 +21,10 @@ public:
     handler_(*element, unit != nullptr && &unit->system() == &home_system() ? unit : nullptr);
   }
 
+  const Handler& handler() const {
+    return handler_;
+  }
+
 private:
   Handler handler_;
 };

@@ -138,6 +138,53 @@ void measure_entities(bench_process& host, int count) {
              (resident_bytes() - after) / std::ssize(plain));
 }
 
+adder::behavior_type add_durably(const troupe::durable<int>& me) {
+  return {[=](int) { return ++*me; }};
+}
+
+adder::behavior_type add_by_commit(adder::stateful_pointer<int> self,
+                                   const troupe::ownership& owner) {
+  return {[=](int) {
+    auto sum = self->make_response_promise<int>();
+    const troupe::kv::put write{"counts/" + owner.id(), std::to_string(++self->state)};
+    owner.commit(self, troupe::kv::txn{}.then(write),
+                 [=](const auto&) mutable { sum.deliver(self->state); });
+    return sum;
+  }};
+}
+
+/// Each caller sends its next request when it has a response.
+void call_in_turn(caf::event_based_actor* self, const adder& to, int left) {
+  if (left > 0)
+    self->request(to, caf::infinite, 0)
+      .then([=](int) { call_in_turn(self, to, left - 1); },
+            [](const caf::error& failure) { throw troupe::kv::to_error(failure); });
+}
+
+void measure_writes(const troupe::cluster& members, bench_process& caller, int calls) {
+  bench_process server{members};
+  server.mesh.host_entities("durable", {}, add_durably);
+  server.mesh.host_entities("commit", {}, add_by_commit);
+  for (const auto& [callers, entities] : {std::pair{1, 1}, {100, 1}, {100, 100}})
+    for (const std::string name : {"commit", "durable"}) {
+      const auto all = caller.mesh.entities<adder>(name);
+      caller.call([&](int id) { return all[std::to_string(id)]; }, entities, entities);
+      const int each =
+        std::max(calls * (name == "durable" && callers > 1 ? 10 : 1) / (callers + 4), 1);
+      const auto start = stopwatch::now();
+      const auto cpu_start = std::clock();
+      std::vector<caf::actor> running;
+      running.reserve(callers);
+      for (int id = 0; id < callers; ++id)
+        running.push_back(
+          caller.system.spawn(call_in_turn, all[std::to_string(id % entities)], each));
+      caller.self->wait_for(running);
+      fmt::print("{}, {} callers, {} entities: {:.0f} writes/s, {:.1f} us of CPU each\n", name,
+                 callers, entities, 1e6 * each * callers / microseconds_since(start),
+                 static_cast<double>(std::clock() - cpu_start) / (each * callers));
+    }
+}
+
 using sleeper = adder::extend<caf::reacts_to<troupe::reminder>>;
 
 /// Stores that many reminders, which are due after an hour or more.
@@ -178,6 +225,7 @@ int main(int argc, char** argv) {
   const auto members = troupe::cluster::launch(1);
   bench_process caller{*members};
   measure_calls(*members, caller, argc > 1 ? std::stoi(argv[1]) : 10'000);
+  measure_writes(*members, caller, argc > 1 ? std::stoi(argv[1]) : 10'000);
   measure_moves(*members, caller);
   if (argc > 3)
     measure_reminders(caller, std::stoi(argv[3]));

@@ -19,6 +19,7 @@ import unittest
 
 sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
 from auth_client import Caller, new_request, new_response, password_of, prefix
+from durable_state import state_of
 from lab_examples_test import FULL_SWEEPS, run
 from deadlines import PATIENCE_SECONDS
 from pki import Authority
@@ -40,7 +41,7 @@ class Processes(unittest.TestCase):
         self.identity = authority.issue("chat")
         self.server = self.enterContext(Server(TROUPE, self.directory / "store").secure(authority, False, False))
         with Caller(self.server) as anonymous:
-            anonymous.enable_auth().add_user("chat", prefix("READWRITE", b"mesh/"), prefix("READWRITE", b"chat/"))
+            anonymous.enable_auth().add_user("chat", prefix("READWRITE", b"mesh/"))
         self.processes, self.outputs, self.logs = {}, {}, []
         for number in range(PROCESSES):
             self.start(number)
@@ -83,17 +84,20 @@ class Processes(unittest.TestCase):
         return "".join(path.read_text() for path in self.logs)
 
     def check_rooms(self, first_revision):
-        """A room's count is the version of its key, unless a former owner has committed."""
+        """A room's count rises with each write, unless a former owner has committed."""
         with Caller(self.server) as anonymous:
             root = anonymous.login("root")
-            rooms = {"key": b"chat/rooms/", "range_end": b"chat/rooms0"}
+            rooms = {"key": b"mesh/state/5:rooms/", "range_end": b"mesh/state/5:rooms0"}
+            counts = {}
             last = max(kv.mod_revision for kv in root.call("KV/Range", **rooms).kvs)
             watch = new_request("Watch/Watch", create_request={**rooms, "start_revision": first_revision})
             for response in map(new_response("Watch/Watch").FromString,
                                 root.begin("Watch/Watch", watch.SerializeToString())):
                 self.assertFalse(response.canceled, response)
                 for event in response.events:
-                    self.assertEqual(int(event.kv.value), event.kv.version, event)
+                    posts = state_of(event.kv.value)["posts"]
+                    self.assertGreater(posts, counts.get(event.kv.key, 0), event)
+                    counts[event.kv.key] = posts
                 if response.events and response.events[-1].kv.mod_revision >= last:
                     return
         self.fail("the watch ended early")
@@ -102,7 +106,8 @@ class Processes(unittest.TestCase):
         """Each session that exists now ends, or is extended."""
         def sessions():
             with Caller(self.server) as anonymous:
-                found = anonymous.login("root").call("KV/Range", key=b"chat/sessions/", range_end=b"chat/sessions0")
+                found = anonymous.login("root").call("KV/Range", key=b"mesh/state/5:users/",
+                                                     range_end=b"mesh/state/5:users0")
             return {(kv.key, kv.value) for kv in found.kvs}
 
         before = sessions()

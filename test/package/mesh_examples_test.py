@@ -3,6 +3,7 @@
 Usage: mesh_examples_test.py PROGRAM Lab|Accounts|JobScheduler
 """
 
+import collections
 import itertools
 import pathlib
 import re
@@ -17,6 +18,7 @@ import unittest
 sys.path[:0] = [str(pathlib.Path(__file__).resolve().parents[1] / folder) for folder in ("support", "faults")]
 import namespaces
 from auth_client import Caller, new_request, new_response
+from durable_state import state_of
 from lab_examples_test import FULL_SWEEPS, run, section
 from network import Network
 from deadlines import PATIENCE_SECONDS
@@ -137,25 +139,23 @@ class Accounts(Processes):
         last = numbers()[-1]
         wait_until(lambda: numbers()[:last] == list(range(1, last + 1)), f"the responses of process {victim}")
 
-    def test_money_is_conserved_and_only_the_owner_writes(self):
+    def test_no_payment_is_lost_or_received_twice(self):
         self.inject_faults()
         for name in NAMES:
             self.before_fault(name)
-        acknowledged = self.all_output().count(self.success)
-        writers = []
-        # For each account, the shards whose token each of its writes had. Shards that were taken together share one.
-        shards = {}
-        for events, keys in self.history():
-            self.assertEqual(sum(int(kv.value.split()[0]) for key, kv in keys.items() if key.startswith(b"bank/")), 0)
-            for written in (event.kv for event in events if event.kv.key.endswith(b"/balance")):
-                writers.append(int(written.value.split()[-1]))
-                held = {key for key, kv in keys.items()
-                        if key.startswith(b"mesh/owners/") and kv.create_revision == writers[-1]}
-                shards[written.key] = shards.get(written.key, held) & held
-                self.assertTrue(shards[written.key], f"a former owner wrote {written}")
-        self.assertGreaterEqual(len(writers), acknowledged)
-        self.assertGreater(len(set(writers)), 6)
-        print(f"{self.all_output().count('#')} requests, {len(writers)} payments under {len(set(writers))} tokens")
+        acknowledged = sum(map(int, re.findall(r"amount=(\d+)\): paid", self.all_output())))
+        totals = {"paid": collections.Counter(), "received": collections.Counter()}
+        for events, _ in self.history():
+            for written in (event.kv for event in events if event.kv.key.startswith(b"mesh/state/")):
+                account, books = written.key.rsplit(b"/")[-1], state_of(written.value)
+                for side, order in (("paid", 1), ("received", -1)):
+                    for other, total in books[side]:
+                        pair = (account, other)[::order]
+                        self.assertGreaterEqual(total, totals[side][pair], "a former owner has written")
+                        totals[side][pair] = total
+            self.assertLessEqual(totals["received"], totals["paid"])
+        self.assertGreaterEqual(totals["paid"].total(), acknowledged)
+        self.assertGreater(totals["received"].total(), 0)
         for name in NAMES:
             self.stop(name)
 
@@ -165,10 +165,11 @@ class JobScheduler(Processes):
 
     def test_no_two_jobs_have_the_same_number(self):
         self.inject_faults()
-        stored = [int(event.kv.value) for events, _ in self.history() for event in events
-                  if event.kv.key == b"jobs/last"]
-        self.assertEqual(stored, list(range(1, stored[-1] + 1)))
-        ran = re.findall(r"runs job (\d+)\n", self.all_output())
+        ran = [int(number) for number in re.findall(r"runs job (\d+)\n", self.all_output())]
+        stored = [state_of(event.kv.value)["last_number"] for events, _ in self.history() for event in events
+                  if event.kv.key.startswith(b"mesh/state/")]
+        self.assertEqual(stored, sorted(set(stored)))
+        self.assertLessEqual(max(ran), stored[-1])
         self.assertCountEqual(ran, set(ran))
 
 

@@ -3,6 +3,7 @@
 // The protocol lab: runs CAF actors under simulated faults and checks them. See
 // docs/develop/lab.md.
 
+#include <caf/event_based_actor.hpp>
 #include <troupe/lab/disk.hpp>
 #include <troupe/lab/experiment.hpp>
 #include <troupe/lab/faults.hpp>

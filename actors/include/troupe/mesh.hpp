@@ -14,7 +14,9 @@
 #include <troupe/mesh/options.hpp>
 #include <troupe/mesh/reminder.hpp>
 #include <troupe/mesh/requests.hpp>
+#include <troupe/mesh/state_codec.hpp>
 #include <troupe/mesh/status.hpp>
+#include <type_traits>
 #include <utility>
 
 namespace troupe {
@@ -88,10 +90,101 @@ public:
   kv::erase cancel_reminder(const std::string& name, reminder::time due) const;
 
 private:
+  friend class durable_base;
+
   const caf::strong_actor_ptr& router() const;
 
   std::shared_ptr<meshes::hosted_actor> actor_;
 };
+
+/// The part of `durable` that does not depend on its state.
+class durable_base : private ownership {
+public:
+  using ownership::fencing_token, ownership::id, ownership::mesh, ownership::now;
+
+  /// Sets the wake-up of this name, in place of an earlier one. When it is due, the actor is
+  /// started if necessary, and gets a `reminder` until it has responded without an error. The
+  /// wake-up is saved and removed with the state. One message may set up to 90 of them.
+  /// @throws kv::error as `ownership::remind`.
+  void remind(const std::string& name, reminder::time due) const;
+  void remind(const std::string& name, std::chrono::milliseconds delay) const;
+
+  /// Removes a wake-up, if it exists. It does not arrive afterwards.
+  void cancel_reminder(const std::string& name) const;
+
+protected:
+  durable_base(ownership owner, std::shared_ptr<void> value, meshes::state_type type);
+
+  /// Schedules a save, in case the caller changes the state.
+  void touch() const;
+  void erase_key() const;
+
+private:
+  friend class troupe::mesh;
+
+  bool is_loaded() const;
+};
+
+/// The stored state of a singleton or an entity, whose function takes this in place of `ownership`.
+/// Cheap to copy. Use it only in that actor.
+///
+/// The state is loaded before the function runs. Responses, and the messages that the actor sends
+/// through proxies, wait until the state is saved. If that fails, the actor ends, its unsaved
+/// changes are discarded, and the requests that it has begun fail.
+///
+/// `State` needs no `inspect`. It is made of integers, enums, `float`, `double`, `std::string`,
+/// durations and time points, and of containers, pairs, tuples, `std::optional`, `std::variant` and
+/// structs with public fields. It may take 1 MiB with its reminders.
+template <class State>
+class durable : public durable_base {
+public:
+  /// Internal.
+  explicit durable(troupe::ownership owner,
+                   std::shared_ptr<State> value = std::make_shared<State>())
+      : durable_base{std::move(owner), value, meshes::state_type_of<State>}, value_{value.get()} {}
+
+  State& operator*() const {
+    touch();
+    return *value_;
+  }
+
+  State* operator->() const {
+    return &**this;
+  }
+
+  /// Resets the state, cancels all reminders, and deletes the key.
+  void erase() const {
+    *value_ = State{};
+    erase_key();
+  }
+
+private:
+  State* value_;
+};
+
+/// Returns the state in the value of a durable actor's key, for reports and audits.
+/// @throws std::runtime_error if it does not fit `State`.
+template <class State>
+State decode_state(std::string_view value) {
+  State state{};
+  meshes::unknown_fields ignored;
+  meshes::read_stored(value, meshes::state_type_of<State>, &state, ignored);
+  return state;
+}
+
+namespace meshes {
+
+/// The first of `Parameters` that is a `durable`, or else `ownership`.
+template <class... Parameters>
+struct owner_among : std::type_identity<ownership> {};
+
+template <class First, class... Rest>
+struct owner_among<First, Rest...> : owner_among<Rest...> {};
+
+template <class State, class... Rest>
+struct owner_among<durable<State>, Rest...> : std::type_identity<durable<State>> {};
+
+} // namespace meshes
 
 /// Reaches typed actors in other processes by name, and runs singletons and sharded entities.
 /// Thread-safe, cheap to copy, and no call blocks. `self` is an actor's pointer or a
@@ -140,7 +233,8 @@ public:
   }
 
   /// Offers to run `spawn(behavior, ownership, arguments...)`, which the oldest process that offers
-  /// it does. The constructor of the actor's state must not block. Returns the proxy.
+  /// it does. `behavior` may take a `durable` in place of the `ownership`. The constructor of the
+  /// actor's state must not block. Returns the proxy.
   template <class Behavior, class... Arguments>
   auto host_singleton(const std::string& name, Behavior behavior, Arguments... arguments) const {
     host(name, std::nullopt, behavior, arguments...);
@@ -193,11 +287,29 @@ private:
   template <class Behavior, class... Arguments>
   void host(const std::string& name, const std::optional<shard_options>& options,
             const Behavior& behavior, const Arguments&... arguments) const {
-    offer(name, options, meshes::interface_of<spawned<Behavior>>(),
-          [=](caf::actor_system& system, ownership owner) {
-            return caf::actor_cast<caf::strong_actor_ptr>(
-              system.spawn<caf::lazy_init>(behavior, std::move(owner), arguments...));
-          });
+    offer(
+      name, options, meshes::interface_of<spawned<Behavior>>(),
+      spawner_of(std::type_identity<decltype(std::function{behavior})>{}, behavior, arguments...));
+  }
+
+  template <class Result, class... Parameters, class Behavior, class... Arguments>
+  static spawner spawner_of(std::type_identity<std::function<Result(Parameters...)>>,
+                            const Behavior& behavior, const Arguments&... arguments) {
+    using owner_type = meshes::owner_among<std::remove_cvref_t<Parameters>...>::type;
+    return [=](caf::actor_system& system, ownership owner) {
+      const owner_type me{std::move(owner)};
+      const auto spawn = [&](auto function) {
+        return caf::actor_cast<caf::strong_actor_ptr>(
+          system.spawn<caf::lazy_init>(std::move(function), me, arguments...));
+      };
+      if constexpr (std::is_same_v<owner_type, ownership>)
+        return spawn(behavior);
+      else // An exit message also starts an actor.
+        return spawn([start = behavior, me](Parameters... all) mutable -> Result {
+          return me.is_loaded() ? start(std::forward<Parameters>(all)...)
+                                : Result::make_empty_behavior();
+        });
+    };
   }
 
   const caf::strong_actor_ptr& router() const;
@@ -231,6 +343,15 @@ private:
   mesh mesh_;
   std::string name_;
 };
+
+/// Returns a proxy to the same actor, whose messages have this `mesh_options::timeout`. A request
+/// is not started after it. The timeout of CAF's `request` only ends the caller's wait.
+/// @throws kv::error if `proxy` is not from a mesh, or `timeout` is not positive.
+template <class Interface>
+Interface with_timeout(const Interface& proxy, std::chrono::milliseconds timeout) {
+  return caf::actor_cast<Interface>(
+    meshes::copy_proxy(caf::actor_cast<caf::strong_actor_ptr>(proxy), timeout));
+}
 
 /// A `mesh` that starts to leave when it is destroyed. The destructor of the actor system waits for
 /// that. Pass actors a plain `mesh`.

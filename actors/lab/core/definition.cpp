@@ -117,6 +117,11 @@ void experiment::sometimes(std::string name, predicate holds) {
   add_property(definition_->sometimes, std::move(name), std::move(holds));
 }
 
+void experiment::faults_after(std::string name, predicate holds) {
+  sometimes(std::move(name), std::move(holds));
+  definition_->setup.push_back(definition_->sometimes.size() - 1);
+}
+
 void experiment::eventually(std::string name, predicate holds) {
   add_property(definition_->eventually, std::move(name), std::move(holds));
 }

@@ -51,6 +51,8 @@ struct definition {
   std::vector<property<experiment::predicate>> sometimes = {};
   std::vector<property<experiment::predicate>> eventually = {};
   std::vector<property<experiment::history_checker>> history_checks = {};
+  /// The positions in `sometimes` of the properties that faults wait for.
+  std::vector<std::size_t> setup = {};
   /// Each has the name of its kind of fault.
   std::vector<property<experiment::node_predicate>> aims = {};
   /// By the type of state. They are empty; a search fills its own copies.

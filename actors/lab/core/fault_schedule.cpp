@@ -34,6 +34,19 @@ std::size_t fault_schedule::add(fault planned) {
   return id;
 }
 
+void fault_schedule::end_setup() {
+  is_in_setup_ = false;
+  for (const auto id : std::exchange(postponed_, {})) {
+    auto later = entries_[id].planned;
+    later.at += std::chrono::floor<milliseconds>(stage_.now()) + milliseconds{1};
+    const auto left = experiment_.options.fault_period - later.at;
+    if (later.lasts != fault::forever)
+      later.lasts = std::min(later.lasts, left);
+    if (left.count() > 0)
+      add(std::move(later));
+  }
+}
+
 void fault_schedule::end_early(std::size_t id, milliseconds end) {
   auto& planned = entries_[id].planned;
   if (planned.lasts == fault::forever || end >= end_of(planned))
@@ -59,6 +72,8 @@ std::vector<fault> fault_schedule::script() const {
 }
 
 void fault_schedule::begin(std::size_t id) {
+  if (is_in_setup_)
+    return postponed_.push_back(id);
   auto& added = entries_[id];
   const auto& kind = *experiment_.find_fault_kind(added.planned.kind);
   // First, so that the script also replays an exception from the kind's functions.

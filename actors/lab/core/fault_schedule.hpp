@@ -30,6 +30,10 @@ public:
   /// Returns an id for `end_early`. @pre the fault is valid, and starts after the current step.
   std::size_t add(fault planned);
 
+  /// Lets faults start, if the experiment has a setup. Those that were due are added again, later
+  /// by the time that the setup took.
+  void end_setup();
+
   /// Has no effect on a fault that ends by `end`, or never. @pre `end` is after the current step.
   void end_early(std::size_t id, std::chrono::milliseconds end);
 
@@ -70,6 +74,9 @@ private:
   std::vector<entry> entries_;
   /// Ids in the order of their starts.
   std::vector<std::size_t> started_, active_;
+  /// Due during the setup.
+  std::vector<std::size_t> postponed_;
+  bool is_in_setup_ = !experiment_.setup.empty();
   bool has_late_delays_ = false;
 };
 

@@ -226,6 +226,8 @@ private:
         || std::ranges::any_of(nodes_, &simulated_node::is_starting))
       return;
     log_.guard([&] { checker_.check(states(), stepped); });
+    if (faults_ && checker_.is_set_up())
+      faults_->end_setup();
   }
 
   // -- The network
@@ -296,7 +298,7 @@ private:
   void consult_strategy(node_id id) {
     const auto step = std::exchange(node(id).step(), {});
     if (strategy_ == nullptr || is_over_ || is_applying_faults_ || log_.found() || !node(id).is_up()
-        || stage_.now() >= experiment_.options.fault_period)
+        || stage_.now() >= experiment_.options.fault_period || !checker_.is_set_up())
       return;
     try {
       strategy_->after_step(id, step, states(), *faults_);

@@ -3,6 +3,7 @@
 #include "actors/lab/core/node_runtime.hpp"
 #include "actors/lab/core/run_log.hpp"
 
+#include <algorithm>
 #include <exception>
 #include <stdexcept>
 #include <vector>
@@ -55,6 +56,11 @@ public:
                              "must hold eventually, and is false with no message or timer left",
                              log_.now()},
                             0);
+  }
+
+  /// Whether each property of `experiment::faults_after` has held.
+  bool is_set_up() const {
+    return std::ranges::all_of(experiment_.setup, [this](auto index) { return reached_[index]; });
   }
 
   const std::vector<bool>& reached() const {

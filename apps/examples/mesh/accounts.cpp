@@ -1,9 +1,8 @@
-// Bank accounts as sharded entities. An account's money is the sum of the keys under bank/ID/: its
-// balance, and the payments that it has not added yet. Balances start at 0 and may fall to -100.
-// An account needs no compare-and-swap, because its guard makes it the only writer of its balance.
+// Bank accounts as durable entities. Balances start at 0 and may fall to -100. A payment is saved
+// with its payer, whose reminder repeats it until the payee has saved it too.
 //
 //   accounts --member 1|2|3    one of three real processes
-//   accounts [--no-guard]      the lab; without the guard, a former owner creates or destroys money
+//   accounts [--no-guard]      the lab; without the guard, a former owner creates money
 
 #include "member_process.hpp"
 
@@ -20,32 +19,40 @@ struct pay {
   TROUPE_LAB_FIELDS(pay, to, amount);
 };
 
-using account = caf::typed_actor<caf::replies_to<pay>::with<bool>>;
+struct deposit {
+  std::string from;
+  int total = 0;
+  TROUPE_LAB_FIELDS(deposit, from, total);
+};
+
+using account = caf::typed_actor<caf::replies_to<pay>::with<bool>, caf::reacts_to<deposit>,
+                                 caf::reacts_to<troupe::reminder>>;
 using ticking = caf::typed_actor<caf::reacts_to<caf::tick_atom>>;
 
-account::behavior_type run_account(account::pointer self, troupe::ownership owner) {
+struct books {
+  int balance = 0;
+  /// The totals by the other account, with which a repeated deposit adds nothing.
+  std::map<std::string, int> paid, received;
+};
+
+account::behavior_type run_account(account::pointer self, troupe::durable<books> me) {
   return {[=](const pay& order) {
-    auto paid = self->make_response_promise<bool>();
-    const auto folder = "bank/" + owner.id() + "/";
-    const kv::range read{.keys = kv::prefix(folder), .limit = 100};
-    owner.commit(self, kv::txn{}.then(read), [=](const kv::txn_result& found) mutable {
-      kv::txn write;
-      int balance = 0;
-      for (const auto& entry : std::get<kv::range_result>(found.results[0]).entries) {
-        balance += std::stoi(entry.value);
-        if (entry.key != folder + "balance")
-          write.then(kv::erase{entry.key});
-      }
-      if (order.amount <= 0 || order.amount > balance + 100)
-        return void(paid.deliver(false));
-      const auto payment = "bank/" + order.to + "/from-" + owner.id() + to_string(-found.revision);
-      const auto author = " by owner " + to_string(owner.fencing_token());
-      write.then(kv::put{folder + "balance", to_string(balance - order.amount) + author},
-                 kv::put{payment, to_string(order.amount)});
-      owner.commit(self, write, [=](const kv::txn_result&) mutable { paid.deliver(true); });
-    });
-    return paid;
-  }};
+            if (order.amount <= 0 || order.amount > me->balance + 100)
+              return false;
+            me->balance -= order.amount;
+            me->paid[order.to] += order.amount;
+            me.remind(order.to, 0ms);
+            return true;
+          },
+          [=](const deposit& payment) {
+            const int added = std::max(payment.total - me->received[payment.from], 0);
+            me->received[payment.from] += added;
+            me->balance += added;
+          },
+          [=](const troupe::reminder& due) {
+            return self->delegate(me.mesh().entities<account>("accounts")[due.name],
+                                  deposit{me.id(), me->paid[due.name]});
+          }};
 }
 
 // Hosts a share of the accounts, and orders random payments.
@@ -64,21 +71,24 @@ ticking::behavior_type run_branch(ticking::pointer self, environment here) {
 }
 
 struct audit {
-  int total = 0;
-  int balances = 0;
-  TROUPE_LAB_FIELDS(audit, total, balances);
+  int created = 0; // Received, but never paid.
+  int accounts = 0;
+  TROUPE_LAB_FIELDS(audit, created, accounts);
 };
 
 ticking::behavior_type run_auditor(ticking::stateful_pointer<audit> self, lab::node<ticking> me) {
-  const auto add_up = [=](const kv::range_result& bank) {
-    self->state = {};
-    for (const auto& entry : bank.entries) {
-      self->state.total += std::stoi(entry.value);
-      self->state.balances += entry.key.ends_with("balance") ? 1 : 0;
-    }
+  const std::string prefix = "mesh/state/8:accounts/";
+  const auto add_up = [=](const kv::range_result& stored) {
+    std::map<std::string, books> bank;
+    for (const auto& entry : stored.entries)
+      bank[entry.key.substr(prefix.size())] = troupe::decode_state<books>(entry.value);
+    self->state = {.accounts = static_cast<int>(bank.size())};
+    for (const auto& [payee, own] : bank)
+      for (const auto& [payer, total] : own.received)
+        self->state.created += std::max(total - bank[payer].paid[payee], 0);
   };
   me.every("audit", 1s, [=, store = lab::connect(me)] {
-    self->request(store, caf::infinite, kv::range{kv::prefix("bank/")})
+    self->request(store, caf::infinite, kv::range{kv::prefix(prefix)})
       .then(add_up, [](const caf::error&) {});
   });
   return {[](caf::tick_atom) {}};
@@ -99,8 +109,8 @@ int main(int argc, char** argv) {
   e.add_troupe();
   e.add_switch("no-guard", "Writes are not fenced.");
   e.always("money is conserved",
-           [](const lab::world& w) { return w.count(&audit::total, 0) == 1; });
-  e.sometimes("every account pays",
-              [](const lab::world& w) { return w.count(&audit::balances, 6) == 1; });
+           [](const lab::world& w) { return w.count(&audit::created, 0) == 1; });
+  e.sometimes("every account is in use",
+              [](const lab::world& w) { return w.count(&audit::accounts, 6) == 1; });
   return e.main(argc, argv);
 }

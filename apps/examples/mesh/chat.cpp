@@ -1,5 +1,5 @@
-// A chat service. Users and rooms are entities. A room pushes each post to the gateways that have
-// its name, and a user's session ends by a reminder after two seconds without a post.
+// A chat service. Users and rooms are durable entities. A room pushes each post to the gateways
+// that have its name, and a user's session ends by a reminder after two seconds without a post.
 //
 //   chat --store URL    a real process. CHAT_USER and CHAT_PASS log in, and CHAT_CA, CHAT_CERT and
 //                       CHAT_KEY turn on TLS, for the store and for the mesh
@@ -14,7 +14,7 @@
 #include <troupe/log.hpp>
 
 using namespace std::literals;
-using std::to_string, troupe::ownership, troupe::reminder;
+using std::to_string, troupe::durable, troupe::reminder;
 namespace kv = troupe::kv;
 namespace lab = troupe::lab;
 
@@ -30,52 +30,29 @@ using poster = caf::typed_actor<caf::replies_to<post>::with<int>>;
 using room = poster::extend<caf::reacts_to<gateways>>;
 using user = poster::extend<caf::reacts_to<reminder>>;
 
-std::int64_t number_in(const kv::txn_result& read) {
-  const auto& found = std::get<kv::get_result>(read.results[0]).found;
-  return found ? std::stoll(found->value) : 0;
-}
+struct tally {
+  int posts = 0;
+};
 
-// Numbers the posts. The count in memory is right because only the owner can commit.
-room::behavior_type run_room(room::stateful_pointer<std::pair<int, gateways>> self,
-                             ownership owner) {
-  const auto key = "chat/rooms/" + owner.id();
-  owner.mesh().subscribe<gateway>(self, "gateways/" + owner.id());
-  owner.commit(self, kv::txn{}.then(kv::get{key}),
-               [=](const auto& read) { self->state.first = static_cast<int>(number_in(read)); });
+// Numbers the posts. A post is pushed once its number is saved.
+room::behavior_type run_room(room::stateful_pointer<gateways> self, durable<tally> me) {
+  me.mesh().subscribe<gateway>(self, "gateways/" + me.id());
   return {[=](const post& sent) {
-            auto number = self->make_response_promise<int>();
-            owner.commit(self, kv::txn{}.then(kv::put{key, to_string(++self->state.first)}),
-                         [=](const auto&) mutable {
-                           for (const auto& subscriber : self->state.second.actors)
-                             self->send(subscriber, sent);
-                           number.deliver(self->state.first);
-                         });
-            return number;
+            for (const auto& subscriber : self->state.actors)
+              self->send(subscriber, sent);
+            return ++me->posts;
           },
-          [=](const gateways& listing) { self->state.second = listing; }};
+          [=](const gateways& listing) { self->state = listing; }};
 }
 
-// Each post moves the end of the session, together with its reminder.
-user::behavior_type run_user(user::stateful_pointer<reminder::time> self, ownership owner) {
-  const auto key = "chat/sessions/" + owner.id();
-  auto& end = self->state;
-  owner.commit(self, kv::txn{}.then(kv::get{key}),
-               [&end](const auto& read) { end = reminder::time{1ms * number_in(read)}; });
-  return {[=, &end](const post& sent) {
-            auto number = self->make_response_promise<int>();
-            const auto old = std::exchange(end, std::max(end + 1ms, owner.now() + 2s));
-            const auto renew =
-              kv::txn{}.then(kv::put{key, to_string(end.time_since_epoch().count())},
-                             owner.cancel_reminder("end", old), owner.remind("end", end));
-            owner.commit(self, renew, [=](const auto&) mutable {
-              number.delegate(owner.mesh().entities<poster>("rooms")[sent.room], sent);
-            });
-            return number;
+// Each post moves the end of the session.
+user::behavior_type run_user(user::pointer self, durable<tally> me) {
+  return {[=](const post& sent) {
+            ++me->posts;
+            me.remind("end", 2s);
+            return self->delegate(me.mesh().entities<poster>("rooms")[sent.room], sent);
           },
-          [=, &end](const reminder& due) {
-            if (due.due == end) // A canceled reminder may still arrive.
-              owner.commit(self, kv::txn{}.then(kv::erase{key}), [](const auto&) {});
-          }};
+          [=](const reminder&) { me.erase(); }};
 }
 
 // Hosts a share of the entities, and subscribes to the lobby.
@@ -132,7 +109,7 @@ int main(int argc, char** argv) {
       me.set_timer(to_string(i), i * 300ms,
                    [=] { self->spawn(visit, mesh, print, me.generator()()); });
     me.every("audit", 1s, [=, store = lab::connect(me)] {
-      self->request(store, caf::infinite, kv::range{kv::prefix("chat/sessions/")})
+      self->request(store, caf::infinite, kv::range{kv::prefix("mesh/state/5:users/")})
         .then([=](const kv::range_result& all) { self->state.second = all.count == 0; },
               [](const caf::error&) {});
     });

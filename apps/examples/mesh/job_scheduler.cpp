@@ -1,5 +1,5 @@
 // A job scheduler as a singleton. It numbers the jobs, and passes them in turn to the workers that
-// have registered under a name. It keeps the counter in memory, and stores it before each job runs.
+// have registered under a name. Its counter is durable, so a job runs after its number is saved.
 //
 //   job_scheduler --member 1|2|3    one of three real processes
 //   job_scheduler [--no-guard]      the lab; without the guard, two jobs get the same number
@@ -24,30 +24,19 @@ using ticking = caf::typed_actor<caf::reacts_to<caf::tick_atom>>;
 
 struct schedule {
   std::uint64_t last_number = 0;
-  std::vector<worker> workers;
 };
 
-scheduler::behavior_type run_scheduler(scheduler::stateful_pointer<schedule> self,
-                                       troupe::ownership owner) {
-  auto& state = self->state;
-  owner.mesh().subscribe<worker>(self, "workers");
-  owner.commit(self, kv::txn{}.then(kv::get{"jobs/last"}), [&state](const kv::txn_result& read) {
-    if (const auto& last = std::get<kv::get_result>(read.results[0]).found)
-      state.last_number = std::stoull(last->value);
-  });
-  return {
-    [&state](const troupe::actor_listing<worker>& listing) { state.workers = listing.actors; },
-    [=, &state](job next) -> caf::result<std::uint64_t> {
-      if (state.workers.empty())
-        return caf::skip(); // The job stays in the mailbox.
-      auto result = self->make_response_promise<std::uint64_t>();
-      next.number = ++state.last_number;
-      const kv::put store_number{"jobs/last", std::to_string(next.number)};
-      owner.commit(self, kv::txn{}.then(store_number), [=, &state](const kv::txn_result&) mutable {
-        result.delegate(state.workers[next.number % state.workers.size()], next);
-      });
-      return result;
-    }};
+scheduler::behavior_type run_scheduler(scheduler::stateful_pointer<std::vector<worker>> self,
+                                       troupe::durable<schedule> me) {
+  auto& workers = self->state;
+  me.mesh().subscribe<worker>(self, "workers");
+  return {[&workers](const troupe::actor_listing<worker>& listing) { workers = listing.actors; },
+          [=, &workers](job next) -> caf::result<std::uint64_t> {
+            if (workers.empty())
+              return caf::skip(); // The job stays in the mailbox.
+            next.number = ++me->last_number;
+            return self->delegate(workers[next.number % workers.size()], next);
+          }};
 }
 
 worker::behavior_type run_worker(const environment& here) {
@@ -71,20 +60,23 @@ ticking::behavior_type run_site(ticking::pointer self, const environment& here) 
 }
 
 struct audit {
-  std::int64_t jobs = 0; // Each write of the counter numbers one job.
-  std::int64_t last_number = 0;
-  TROUPE_LAB_FIELDS(audit, jobs, last_number);
+  std::uint64_t last_number = 0;
+  int repeats = 0;
+  TROUPE_LAB_FIELDS(audit, last_number, repeats);
 };
 
-ticking::behavior_type run_auditor(ticking::stateful_pointer<audit> self, lab::node<ticking> me) {
-  const auto record = [=](const kv::get_result& counter) {
-    if (counter.found)
-      self->state = {counter.found->version, std::stoll(counter.found->value)};
-  };
-  me.every("audit", 1s, [=, store = lab::connect(me)] {
-    self->request(store, caf::infinite, kv::get{"jobs/last"}).then(record, [](caf::error&) {});
-  });
-  return {[](caf::tick_atom) {}};
+using auditor = caf::typed_actor<caf::reacts_to<kv::changes>>;
+
+// Each write of the counter numbers further jobs.
+auditor::behavior_type run_auditor(auditor::stateful_pointer<audit> self, lab::node<auditor> me) {
+  self->request(lab::connect(me, 1min), caf::infinite, kv::watch{kv::prefix("mesh/state/"), 1})
+    .then([](kv::subscription_id) {});
+  return {[&seen = self->state](const kv::changes& update) {
+    for (const auto& write : update.events) {
+      const auto number = troupe::decode_state<schedule>(write.current.value).last_number;
+      seen.repeats += number <= std::exchange(seen.last_number, number) ? 1 : 0;
+    }
+  }};
 }
 
 ticking::behavior_type run_node(ticking::stateful_pointer<troupe::mesh_membership> self,
@@ -102,10 +94,9 @@ int main(int argc, char** argv) {
   e.add_nodes("auditor", 1, run_auditor, {.reliable = true});
   e.add_troupe();
   e.add_switch("no-guard", "Writes are not fenced.");
-  e.always("no two jobs have the same number", [](const lab::world& w) {
-    return w.values(&audit::jobs) == w.values(&audit::last_number);
-  });
+  e.always("no two jobs have the same number",
+           [](const lab::world& w) { return w.count(&audit::repeats, 0) == 1; });
   e.sometimes("jobs are numbered",
-              [](const lab::world& w) { return w.count(&audit::jobs, 0) == 0; });
+              [](const lab::world& w) { return w.count(&audit::last_number, 0) == 0; });
   return e.main(argc, argv);
 }

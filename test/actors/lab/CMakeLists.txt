@@ -6,6 +6,8 @@ if(TROUPE_SANITIZE MATCHES undefined)
     COMPILE_OPTIONS -fno-sanitize=null)
 endif()
 
+troupe_python_test(lab_compile_errors SCRIPT core/compile_errors_test.py COST 20
+  ARGUMENTS ${CMAKE_CXX_COMPILER} ${PROJECT_SOURCE_DIR})
 troupe_python_test(lab_bugs_short SCRIPT ../../bench/lab_bugs ARGUMENTS $<TARGET_FILE_DIR:raft> --blocks 1 LABELS long)
 
 add_subdirectory(network)

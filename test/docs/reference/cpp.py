@@ -17,7 +17,8 @@ COMMENT = r"(?:^ *//.*\n)*"
 EDITS = [
     (r"^#pragma once\n|^#include [<\"](?!troupe/).*\n", ""),
     (r"^(#define .*?) *\\\n(?:.*\\\n)*.*", r"\1"),
-    (COMMENT + r"^namespace ((?:\S+::)?(?:detail|meshes)) \{\n(?:.*\n)*?\} // namespace \1\n", ""),
+    (r"^#include <troupe/mesh/std_inspect.hpp>\n", ""),
+    (COMMENT + r"^namespace ((?:\S+::)?(?:detail|meshes|caf)) \{\n(?:.*\n)*?\} // namespace \1\n", ""),
     # Forward declarations, and the namespaces that hold nothing else.
     (COMMENT + r"^(?:template <.*>\n)?(?:class|struct) \w+;\n", ""),
     (r"^namespace \S+ \{\n+\} // namespace.*\n", ""),

@@ -8,6 +8,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <troupe/lab/fields.hpp>
 #include <troupe/mesh/layout.hpp>
 
 namespace troupe::lab {
@@ -35,19 +36,20 @@ public:
   template <class T>
   void save(const std::string& name, const T& value) const {
     // A serializer takes mutable references, but only reads them.
-    save_with(name, meshes::layout_of<T>(),
-              [&](caf::serializer& sink) { return sink(const_cast<T&>(value)); });
+    if constexpr (detail::inspectable<T>)
+      save_with(name, meshes::layout_of<T>(),
+                [&](caf::serializer& sink) { return sink(const_cast<T&>(value)); });
   }
 
   /// Returns the saved value, if there is one.
   /// @throws std::invalid_argument if it was saved as another type, or with other fields.
   template <class T>
   std::optional<T> load(const std::string& name) const {
-    T value{};
-    if (!load_with(name, meshes::layout_of<T>(),
-                   [&](caf::deserializer& source) { return source(value); }))
-      return std::nullopt;
-    return value;
+    if constexpr (detail::inspectable<T>)
+      if (T value{}; load_with(name, meshes::layout_of<T>(),
+                               [&](caf::deserializer& source) { return source(value); }))
+        return value;
+    return std::nullopt;
   }
 
   /// Writes to a file, and creates it if necessary. Not atomic: after a crash during `sync`, any of

@@ -85,7 +85,8 @@ public:
 
   /// In half of the runs, aims faults of a built-in or added kind at a node, soon after a step of
   /// that node has made `holds` true. The kind need not be in `experiment_options::faults`.
-  /// Reliable nodes are spared as by other random faults.
+  /// Reliable nodes are spared as by other random faults. A kind without `draw` gets the node in
+  /// `fault::nodes`.
   void aim(std::string kind, node_predicate holds);
 
   /// The same for the node's own state: `aim<server>("crash", &server::leading)`.
@@ -96,6 +97,10 @@ public:
         w.states<State>(), [&](const auto& each) { return each.id == id && holds(each.state); });
     });
   }
+
+  /// Holds all faults back until `holds` has been true, for a protocol that needs a calm start. A
+  /// fault that is due earlier is postponed by that time. Also adds `sometimes(name, holds)`.
+  void faults_after(std::string name, predicate holds);
 
   /// Adds the flag --NAME, which nodes read with `enabled(name)`.
   void add_switch(std::string name, std::string help);

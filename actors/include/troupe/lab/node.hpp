@@ -116,7 +116,8 @@ public:
   /// Sends a one-way message from the node's actor, even if another of its actors calls this.
   template <class To = Interface, class... Ts>
   void send(node_id to, Ts&&... message) const {
-    self_->send(link<To>(to), std::forward<Ts>(message)...);
+    if constexpr (detail::inspectable<caf::detail::implicit_conversions_t<std::decay_t<Ts>>...>)
+      self_->send(link<To>(to), std::forward<Ts>(message)...);
   }
 
   /// Sends a message to `peers<To>()`.

@@ -38,7 +38,7 @@ void attach_actor(node_runtime& node, caf::scheduled_actor& self, const void* st
 template <class T>
 void add_message_type(std::vector<message_type>& types) {
   if constexpr (!std::is_void_v<T> && caf::type_nr<T>::value == 0
-                && !caf::allowed_unsafe_message_type<T>::value)
+                && !caf::allowed_unsafe_message_type<T>::value && inspectable<T>)
     types.push_back({&typeid(T), &caf::make_type_erased_value<T>, meshes::layout_of<T>()});
 }
 

@@ -10,6 +10,7 @@
 #include <stdexcept>
 #include <string>
 #include <string_view>
+#include <troupe/mesh/std_inspect.hpp>
 #include <tuple>
 #include <typeindex>
 #include <utility>
@@ -76,9 +77,6 @@ public:
   }
 
 private:
-  template <class T, template <class...> class... Templates>
-  static constexpr bool is_one_of = (caf::detail::is_specialization<Templates, T>::value || ...);
-
   template <class T>
   void add_type() {
     if constexpr (std::is_default_constructible_v<T>)
@@ -103,7 +101,8 @@ private:
   template <class T>
   void add_parts(T& value) {
     constexpr bool has_inspect = requires { inspect(*this, value); };
-    if constexpr (is_one_of<T, std::pair, std::tuple, caf::optional, caf::variant>) {
+    if constexpr (is_one_of<T, std::pair, std::tuple, caf::optional, caf::variant>
+                  || (is_one_of<T, std::optional, std::variant> && !has_inspect)) {
       add_types(std::type_identity<T>{});
     } else if constexpr (std::ranges::range<T> && !has_inspect) {
       add_type<std::ranges::range_value_t<T>>();

@@ -16,6 +16,7 @@ struct mesh_options {
   /// The processes that use the same key prefix form one mesh.
   std::string prefix = "mesh/";
   /// The IP address and port for messages from other processes. With port 0 the system picks one.
+  /// With a fixed port, a restarted process need not wait for its former lease.
   std::string listen = "127.0.0.1:0";
   /// "HOST:PORT" that other processes connect to; port 0 stands for the port of `listen`. Required
   /// if `listen` has a wildcard address. Empty: `listen`.
@@ -26,7 +27,7 @@ struct mesh_options {
   /// Of the process's lease. After a crash, or if none of its actors can run, its names, singletons
   /// and shards stay for about this long.
   std::chrono::seconds ttl = kv::default_ttl;
-  /// Limit for one request through a proxy, including the wait for an owner.
+  /// Limit for one request through a proxy, including the wait for an owner. See `with_timeout`.
   std::chrono::milliseconds timeout{15'000};
   /// How long the actors of a singleton or shard that moves may take to finish the requests that
   /// they have begun, and to exit. They are then killed.

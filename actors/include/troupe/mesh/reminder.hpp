@@ -7,8 +7,9 @@
 
 namespace troupe {
 
-/// To a singleton or an entity: a wake-up that it stored with `ownership::remind` is due. It comes
-/// at least once, so compare `due` with the stored state before you act.
+/// To a singleton or an entity: a wake-up is due. One from `ownership::remind` may come again, or
+/// after it was canceled, so compare `due` with the stored state. One from `durable::remind`
+/// cannot.
 struct reminder {
   using time = std::chrono::sys_time<std::chrono::milliseconds>;
 

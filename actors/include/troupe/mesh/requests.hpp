@@ -34,6 +34,9 @@ inline bool is_refusal(const kv::error& failure) {
          && failure.code() != kv::error_code::lock_lost;
 }
 
+caf::strong_actor_ptr copy_proxy(const caf::strong_actor_ptr& proxy,
+                                 std::chrono::milliseconds timeout);
+
 struct leave_mesh {};
 
 struct get_status {};

@@ -6,6 +6,7 @@
 #include "test/support/sweep.hpp"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <gtest/gtest.h>
 #include <troupe/lab.hpp>
 
@@ -265,6 +266,10 @@ TEST(lab_mesh, finds_a_write_that_outlives_its_entity) {
   expect_found(shards(), "ignore-unknown-outcome", "delay", "error in a node");
 }
 
+service::behavior_type echo(service::pointer /*self*/, const ownership& /*owner*/) {
+  return {[](const std::string& request) { return request; }};
+}
+
 // -- Restores
 
 /// Lets the first node emulate a restore, which makes these changes.
@@ -293,6 +298,238 @@ TEST(lab_mesh, no_entity_commits_the_state_of_a_discarded_history) {
 
 TEST(lab_mesh, finds_a_guard_that_holds_in_the_restored_cluster) {
   expect_found(restores(), "any-cluster", "delay", "error in a node");
+}
+
+// -- Durable entities
+
+/// The journal has "ID>PAYEE" for each payment, and "ID<PAYER" for each deposit.
+struct ledger {
+  std::vector<std::string> journal;
+  int balance = 0;
+};
+
+using teller = service::extend<caf::reacts_to<reminder>>;
+constexpr std::string_view bank_prefix = "mesh/state/4:bank/";
+
+std::string statement(std::string_view account, std::span<const std::string> journal) {
+  return fmt::format("{}: {} entries, {:x}", account, journal.size(),
+                     meshes::hash_of(fmt::to_string(fmt::join(journal, " "))));
+}
+
+/// Each request pays 1 to a random account. The deposit is sent at once, and again by a reminder.
+teller::behavior_type keep_ledger(teller::pointer self, const durable<ledger>& me,
+                                  const node_base& host_node) {
+  const auto deposit = [=](const std::string& payment) {
+    const auto arrow = payment.find('>');
+    return self->request(me.mesh().entities<service>("bank")[payment.substr(arrow + 1)],
+                         caf::infinite, payment.substr(0, arrow) + '<' + me.id());
+  };
+  return {[=](const std::string& request) {
+            if (request.contains('<') && !std::ranges::contains(me->journal, request)) {
+              me->journal.push_back(request);
+              ++me->balance;
+            } else if (!request.contains('<') && me.now().time_since_epoch() < 6s) {
+              state_once(host_node, request);
+              const auto payment = fmt::format("{}>{}", request, host_node.random(1, 3));
+              me->journal.push_back(payment);
+              --me->balance;
+              me.remind(payment, 300ms);
+              deposit(payment).then([=](const std::string&) { me.cancel_reminder(payment); },
+                                    [](const caf::error&) {});
+            }
+            return statement(me.id(), me->journal);
+          },
+          [=](const reminder& due) {
+            auto done = self->make_response_promise<void>();
+            deposit(due.name).then([=](const std::string&) mutable { done.deliver(caf::error{}); },
+                                   [=](const caf::error& why) mutable { done.deliver(why); });
+            return done;
+          }};
+}
+
+struct fact_log {
+  using input = std::string;
+  using output = bool;
+};
+
+/// Follows every revision of the accounts.
+struct bank_audit {
+  void apply(const node_base& me, std::span<const kv::event> transaction) {
+    const bool is_restore = std::ranges::any_of(
+      transaction, [](const kv::event& each) { return each.current.key == history_key; });
+    was_restored = was_restored || is_restore;
+    for (const auto& [is_deleted, entry, previous] : transaction) {
+      if (!entry.key.starts_with(bank_prefix))
+        continue;
+      const auto id = entry.key.substr(bank_prefix.size());
+      const auto now = is_deleted ? ledger{} : decode_state<ledger>(entry.value);
+      const auto before = std::exchange(accounts[id], now).journal;
+      if (!is_restore && !std::ranges::starts_with(now.journal, before))
+        has_lost_change = true;
+      for (auto size = is_restore ? 0 : before.size(); size <= now.journal.size(); ++size)
+        me.invoke<fact_log>("stored " + statement(id, std::span{now.journal}.first(size)));
+    }
+    std::multiset<std::string> paid;
+    std::multiset<std::string> deposited;
+    money = 0;
+    for (const auto& [id, each] : accounts) {
+      money += each.balance;
+      for (const auto& line : each.journal)
+        (line.contains('>') ? paid : deposited).insert(line.substr(0, line.find_first_of("<>")));
+    }
+    // A deposit that is in flight during a restore may outlive its payment.
+    has_doubled = has_doubled || std::ranges::adjacent_find(paid) != paid.end()
+                  || (!was_restored && !std::ranges::includes(paid, deposited));
+    is_settled = std::ranges::includes(deposited, paid) && (was_restored || money == 0);
+  }
+
+  std::map<std::string, ledger> accounts;
+  int money = 0;
+  bool was_restored = false;
+  bool has_lost_change = false;
+  bool has_doubled = false;
+  bool is_settled = true;
+};
+
+/// Backs up the states and reminders, and restores them later.
+void back_up_and_restore(caf::event_based_actor* self, const node_base& me) {
+  const auto store = connect(me);
+  const auto all = kv::between("mesh/reminders/", "mesh/state0");
+  const auto restore = [=](const kv::range_result& backup) {
+    kv::txn txn;
+    txn.then(kv::put{history_key});
+    for (const auto& each : backup.entries)
+      txn.then(kv::put{each.key, each.value});
+    for (const auto* id : {"1", "2", "3"})
+      if (const auto key = std::string{bank_prefix} + id;
+          !std::ranges::contains(backup.entries, key, &kv::entry::key))
+        txn.then(kv::erase{key});
+    me.set_timer("restore", me.random(200ms, 1s), [=] {
+      self->request(store, caf::infinite, txn)
+        .then([](const kv::txn_result&) {}, [](caf::error&) {});
+    });
+  };
+  me.set_timer("backup", me.random(1s, 3s), [=] {
+    self->request(store, caf::infinite, kv::range{all}).then(restore, [](const caf::error&) {});
+  });
+}
+
+using auditor = caf::typed_actor<caf::reacts_to<kv::changes>>;
+
+auditor::behavior_type audit_bank(auditor::stateful_pointer<bank_audit> self, node<auditor> me) {
+  if (me.random(0, 1) == 1)
+    self->spawn(back_up_and_restore, node_base{me});
+  self->request(connect(me, 1min), caf::infinite, kv::watch{kv::prefix("mesh/"), 1})
+    .then([](kv::subscription_id) {});
+  return {[=](const kv::changes& update) {
+    const auto same_revision = [](const kv::event& a, const kv::event& b) {
+      return a.current.mod_revision == b.current.mod_revision;
+    };
+    for (const auto transaction : update.events | std::views::chunk_by(same_revision))
+      self->state.apply(me, transaction);
+  }};
+}
+
+constexpr const char* shown_property = "no response shows a state that was not stored";
+constexpr const char* kept_property = "no stored change is lost";
+
+experiment bank() {
+  auto e = make_experiment([](host_pointer self, node<host> me) {
+    const auto accounts =
+      join(self, me, 1s, emulate_restores)
+        .host_entities("bank", {.shards = 4, .idle_timeout = 300ms}, keep_ledger, me);
+    me.every("call", 400ms, [=] {
+      for (int left = me.random(1, 3); left > 0; --left)
+        call(self, me, accounts[std::to_string(me.random(1, 3))], [me](const std::string& shown) {
+          if (!shown.contains(": 0 entries"))
+            me.invoke<fact_log>("shown " + shown);
+        });
+    });
+    return keep_listings(self);
+  });
+  e.add_nodes("auditor", 1, audit_bank, {.reliable = true});
+  e.always(kept_property,
+           [](const world& w) { return w.count(&bank_audit::has_lost_change, true) == 0; });
+  e.always("no change is doubled, and each deposit has a payment",
+           [](const world& w) { return w.count(&bank_audit::has_doubled, true) == 0; });
+  e.eventually("each payment arrives",
+               [](const world& w) { return w.count(&bank_audit::is_settled, true) == 1; });
+  e.sometimes("the store is restored",
+              [](const world& w) { return w.count(&bank_audit::was_restored, true) == 1; });
+  e.check_history(shown_property, [](const history& all) -> std::optional<history_violation> {
+    std::set<std::string> facts;
+    for (const auto& each : all)
+      facts.insert(std::any_cast<std::string>(each.input));
+    for (const auto& fact : facts)
+      if (fact.starts_with("shown ") && !facts.contains("stored " + fact.substr(6)))
+        return history_violation{fact};
+    return std::nullopt;
+  });
+  return e;
+}
+
+TEST(lab_mesh, a_durable_bank_loses_and_doubles_nothing) {
+  expect_pass(bank(), 100);
+}
+
+TEST(lab_mesh, finds_a_durable_state_that_a_former_owner_overwrites) {
+  expect_found(bank(), "no-guard", "partition", kept_property);
+}
+
+TEST(lab_mesh, finds_a_response_that_leaves_before_its_commit) {
+  expect_found(bank(), "respond-early", "crash", shown_property);
+}
+
+struct counter_model {
+  using input = int;
+  using output = int;
+  output apply(const input& added) {
+    return sum += added;
+  }
+  auto operator<=>(const counter_model&) const = default;
+  int sum = 0;
+};
+
+using adder = caf::typed_actor<caf::replies_to<int>::with<int>>;
+
+adder::behavior_type add_up(const durable<int>& me) {
+  return {[=](int added) { return *me += added; }};
+}
+
+TEST(lab_mesh, reads_and_writes_of_a_durable_counter_are_linearizable) {
+  experiment e{"counter"};
+  e.add_nodes("n", 3, [](host_pointer self, node<host> me) {
+    self->state.mesh = join_mesh(me, {.ttl = 1s, .timeout = 400ms});
+    const auto counter = self->state.mesh.host_singleton("counter", add_up);
+    me.every("call", 300ms, [=] {
+      const int added = me.random(0, 2) / 2;
+      const auto operation = me.invoke<counter_model>(added);
+      self->request(counter, caf::infinite, added)
+        .then([=](int sum) { operation.complete(sum); },
+              [=](const caf::error& why) {
+                if (added == 0 || kv::to_error(why).outcome() == kv::outcome::not_executed)
+                  operation.cancel();
+              });
+    });
+    return keep_listings(self);
+  });
+  e.add_troupe();
+  e.linearizable<counter_model>("the counter is linearizable");
+  expect_pass(e, 50);
+}
+
+TEST(lab_mesh, a_restarted_process_serves_within_a_second) {
+  experiment e{"restart", {.fault_period = 4s, .recovery_period = 1s}};
+  e.add_nodes("n", 1, [](host_pointer self, node<host> me) {
+    self->state.mesh = join_mesh(me, {.ttl = 60s});
+    call(self, me, self->state.mesh.host_entities("many", {}, echo)["x"]);
+    return keep_listings(self);
+  });
+  e.add_troupe();
+  e.always("it has a response",
+           [](const world& w) { return w.now() < 4s || w.count(&host_state::responses, 1) == 1; });
+  const auto result = e.run({.last_seed = 5, .script = "3000 crash nodes=n lasts=1"});
+  EXPECT_TRUE(result.passed()) << result;
 }
 
 // -- Deployments
@@ -366,10 +603,6 @@ void hang_later(const node_base& me, const meshes::transport_sink& sink) {
     meshes::router_actor{router}, me.random(500ms, 2s), meshes::continuation{[=] {
       router->request(silent, caf::infinite, "").await([](const std::string&) {});
     }});
-}
-
-service::behavior_type echo(service::pointer /*self*/, const ownership& /*owner*/) {
-  return {[](const std::string& request) { return request; }};
 }
 
 /// A fourth node hosts entities too. Either its address is wrong, or its router soon hangs.

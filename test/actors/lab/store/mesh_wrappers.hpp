@@ -108,7 +108,32 @@ inline client_actor skip_owner_checks(const client_actor& store) {
     }));
 }
 
+/// Returns a store that confirms each write of a durable state before it has run.
+inline client_actor confirm_early(const client_actor& real) {
+  // No revision may seem to fall.
+  const auto newest = std::make_shared<std::int64_t>();
+  const auto store = edit_responses<kv::txn>(real, [newest](caf::message& it) {
+    if (it.match_elements<kv::txn_result>())
+      *newest = std::max(*newest, it.get_as<kv::txn_result>(0).revision);
+    return true;
+  });
+  return caf::actor_cast<client_actor>(
+    make_callback_actor(store->home_system(), [=](auto& request, auto*) {
+      const caf::message content = request.move_content_to_message();
+      const auto txn = content.match_elements<kv::txn>() ? content.get_as<kv::txn>(0) : kv::txn{};
+      const auto* write =
+        txn.on_success.empty() ? nullptr : std::get_if<kv::put>(txn.on_success.data());
+      if (write == nullptr || !write->key.starts_with("mesh/state/"))
+        return store->enqueue(request.sender, request.mid, content, nullptr);
+      store->enqueue(make_callback_actor(store->home_system(), [](auto&, auto*) {}), request.mid,
+                     content, nullptr);
+      request.sender->enqueue(nullptr, request.mid.response_id(),
+                              caf::make_message(kv::txn_result{*newest, true}), nullptr);
+    }));
+}
+
 inline const std::map<std::string, std::function<void(meshes::router_config&)>> bugs{
+  {"respond-early", [](auto& config) { config.store = confirm_early(config.store); }},
   {"same-run", [](auto& config) { config.run = std::stoul(config.network->address().substr(1)); }},
   {"no-guard", [](auto& config) { config.fencing = false; }},
   {"resend", [](auto& config) { replace_errors(config, meshes::frame::RETRY); }},
@@ -185,9 +210,11 @@ inline void emulate_restores(meshes::router_config& config) {
       txn.conditions, [](const auto& each) { return each.cluster != cluster_id{}; });
     if (guard == txn.conditions.end())
       return;
-    const auto restores = std::exchange(guard->cluster, seen->real).value - seen->real.value;
+    const auto restores = guard->cluster.value - seen->real.value;
+    for (auto& each : txn.conditions)
+      each.cluster = seen->real;
     txn.when(kv::version(history_key) == static_cast<std::int64_t>(restores));
-    txn.on_failure = {kv::get{"absent"}};
+    std::ranges::fill(txn.on_failure, kv::get{"absent"});
   });
 }
 
