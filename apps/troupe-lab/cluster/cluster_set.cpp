@@ -4,12 +4,15 @@
 #include <fmt/ranges.h>
 #include <fstream>
 #include <random>
+#include <ranges>
 
 namespace troupe::lab_cluster {
 
 namespace {
 
 namespace fs = std::filesystem;
+
+constexpr std::chrono::seconds max_founder_gap{3};
 
 /// Copies the settings that a client can observe.
 void copy_client_settings(const node_config& from, node_config& to) {
@@ -44,16 +47,17 @@ cluster_set::cluster_set(fault_script script, std::uint16_t first_port, bool ser
   main_->resume();
 }
 
-cluster_settings cluster_set::settings_for(const node_config& wanted) const {
-  const bool is_alone = wanted.initial_cluster.size() <= 1;
-  const auto url = wanted.advertise_client_urls.empty() ? "" : wanted.advertise_client_urls.front();
-  return {.label = "etcd at " + url + ": ",
+cluster_settings cluster_set::settings_for(const node_config& wanted,
+                                           const started_cluster& of) const {
+  auto urls = of.urls | std::views::values | std::ranges::to<std::vector>();
+  urls.resize(member_count, std::string{urls.front()});
+  return {.label = "etcd at " + urls.front() + ": ",
           .configure =
             [wanted, serves_v2 = serves_v2_](node_config& own) {
               copy_client_settings(wanted, own);
               own.enable_v2 = own.enable_v2 || serves_v2;
             },
-          .advertised_url = is_alone ? url : ""};
+          .advertised_urls = urls};
 }
 
 cluster_set::started_ptr cluster_set::find_or_add(const node_config& wanted) {
@@ -112,8 +116,14 @@ void cluster_set::attach(const node_config& wanted,
                                        --to->attached;
                                      }};
   std::unique_lock own_lock{to->mutex};
+  to->urls.try_emplace(wanted.name, wanted.advertise_client_urls.at(0));
+  to->has_new_url.notify_all();
+  // The member list cannot change later, so the launch waits a while for the other founders.
+  while (!to->faults && to->urls.size() < to->founders.size()
+         && to->has_new_url.wait_for(own_lock, max_founder_gap) == std::cv_status::no_timeout) {
+  }
   if (!to->faults) {
-    auto launched = std::make_shared<fault_scheduler>(script_, settings_for(wanted), log_);
+    auto launched = std::make_shared<fault_scheduler>(script_, settings_for(wanted, *to), log_);
     const std::scoped_lock lock{mutex_};
     to->faults = std::move(launched);
   } else if (to->running == 0) {
@@ -121,9 +131,9 @@ void cluster_set::attach(const node_config& wanted,
   }
   if (to->running++ == 0 && !is_calm_)
     to->faults->resume();
+  const auto position = std::distance(to->urls.begin(), to->urls.find(wanted.name));
   own_lock.unlock();
-  const auto position = std::ranges::find(to->founders, wanted.name, &founding_member::name);
-  serve(to->faults->endpoints().at((position - to->founders.begin()) % member_count));
+  serve(to->faults->endpoints().at(position % member_count));
   own_lock.lock();
   if (--to->running == 0)
     to->faults->set_suspended(true);

@@ -3,8 +3,10 @@
 #include "apps/troupe-lab/cluster/fault_scheduler.hpp"
 
 #include <atomic>
+#include <condition_variable>
 #include <filesystem>
 #include <list>
+#include <map>
 #include <memory>
 #include <mutex>
 #include <set>
@@ -45,8 +47,11 @@ private:
     std::string marker;
     /// Empty unless it was started with several members.
     std::vector<founding_member> founders;
-    /// Guards the next two members.
+    /// Guards the next four members.
     std::mutex mutex = {};
+    /// The first advertised URL of each process that has come, by name.
+    std::map<std::string, std::string> urls = {};
+    std::condition_variable has_new_url = {};
     std::size_t running = 0;
     /// Null until the launch has succeeded. Writers also hold the set's mutex.
     scheduler_ptr faults = nullptr;
@@ -60,7 +65,7 @@ private:
   started_ptr find_or_add(const node_config& wanted);
   /// Frees the clusters that nothing can return to.
   void retire_deleted();
-  cluster_settings settings_for(const node_config& wanted) const;
+  cluster_settings settings_for(const node_config& wanted, const started_cluster& of) const;
   std::vector<scheduler_ptr> all() const;
 
   const fault_script script_;

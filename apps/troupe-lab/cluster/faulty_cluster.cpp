@@ -31,9 +31,8 @@ faulty_cluster::faulty_cluster(const cluster_settings& settings, run_log& log,
       members_{cluster::launch(
         {.members = member_count,
          .configure = [adjust = settings.configure](std::size_t, node_config& own) { adjust(own); },
-         .advertise_client_urls = settings.advertised_url.empty()
-                                    ? proxy_.urls()
-                                    : std::vector(member_count, settings.advertised_url)})} {
+         .advertise_client_urls =
+           settings.advertised_urls.empty() ? proxy_.urls() : settings.advertised_urls})} {
   std::vector<std::uint16_t> ports(member_count);
   for (std::size_t member = 0; member < member_count; ++member)
     ports[member] = members_->member(member).client_addresses().front().port;

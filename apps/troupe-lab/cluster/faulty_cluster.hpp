@@ -20,8 +20,8 @@ struct cluster_settings {
   std::string label = {};
   /// Adjusts each member.
   std::function<void(node_config&)> configure = [](node_config&) {};
-  /// What the member list shows for each member. Empty: its URL at the proxy.
-  std::string advertised_url = {};
+  /// What the member list shows for each member. Empty: their URLs at the proxy.
+  std::vector<std::string> advertised_urls = {};
 };
 
 /// Three members behind a proxy, and the faults that they can have. Not thread-safe.

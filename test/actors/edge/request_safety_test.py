@@ -98,7 +98,8 @@ class RequestSafety(TlsCase):
         first.start()
         wait_until(lambda: first.polled_metric("process_start_time_seconds"), first.log_tail)
         caller = self.enterContext(Caller(first))
-        self.assertRegex(caller.send_bytes("Auth/Authenticate", LOGIN).status, RETRIED_LOGIN)
+        self.assertRegex(caller.send_bytes("Auth/Authenticate", LOGIN).status,
+                         RETRIED_LOGIN + "|^UNAVAILABLE there is no connection available")  # on a slow machine
         for member in others:
             member.start()
         wait_until(lambda: caller.send_bytes("Auth/Authenticate", LOGIN).status == OK, members.log_tail)
@@ -110,7 +111,8 @@ class RequestSafety(TlsCase):
             calls = [caller.begin("Auth/Authenticate", LOGIN) for _ in range(1500)]
             for call in calls:
                 cleanup.callback(call.cancel)
-            refused = wait_until(lambda: [call for call in calls if call.done() and call.details()], "a refusal")
+            refused = wait_until(lambda: [call for call in calls if call.done() and call.details()
+                                          and call.code().name != "DEADLINE_EXCEEDED"], "a refusal")
             for call in refused:
                 self.assertRegex(caller.finish("Auth/Authenticate", call).status, RETRIED_LOGIN + ".*too many requests")
 

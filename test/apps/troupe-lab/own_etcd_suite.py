@@ -73,11 +73,15 @@ class Calm(Suite):
 
     def test_members_share_a_store(self):
         peers = {name: f"http://127.0.0.1:{port}" for name, port in (("a", 1), ("b", 2))}
-        first, second = (self.start(name, f"--initial-advertise-peer-urls={url}",
-                                    f"--initial-cluster=a={peers['a']},b={peers['b']}")[1]
-                         for name, url in peers.items())
+        cluster = f"--initial-cluster=a={peers['a']},b={peers['b']}"
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            (_, first), (_, second) = pool.map(
+                lambda name, host: self.start(name, f"--initial-advertise-peer-urls={peers[name]}", cluster,
+                                              listen=f"http://{host}:0"), peers, ["127.0.0.1", "127.0.0.2"])
         call(first, "kv/put", key=encoded("k"))
         self.assertEqual(count(second), 1)
+        listed = {url for member in call(first, "cluster/member/list")["members"] for url in member["clientURLs"]}
+        self.assertLessEqual(listed, {"http://127.0.0.1:0", "http://127.0.0.2:0"})
 
     def test_a_socket_and_variables(self):
         self.start("a", listen="unix://client.sock:0", env={"ETCD_MAX_REQUEST_BYTES": "1000"})
