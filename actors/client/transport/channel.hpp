@@ -70,6 +70,9 @@ public:
     return {};
   }
 
+  /// Makes later calls use a new connection. Those in progress keep the old one.
+  virtual void replace_connection() {}
+
   /// Finds out why the channel is not ready, and passes a status with `connection_problem`.
   [[nodiscard]] virtual operation_ptr diagnose(std::function<void(const call_status&)> done) = 0;
 

@@ -115,6 +115,11 @@ public:
     return link_ != nullptr ? link_->last_received() : time_point{};
   }
 
+  void replace_connection() override {
+    if (state_ == state::ready)
+      on_change({.what = grpc_event::kind::unusable});
+  }
+
   operation_ptr diagnose(std::function<void(const call_status&)> done) override {
     connect();
     return std::make_unique<grpc_diagnosis>(target_, std::move(done));

@@ -46,6 +46,8 @@ void silence_detector::probe() {
       if (status.code == grpc_code::deadline_exceeded && channel_.last_received() < probed_at_) {
         silent.take(calls_.open);
         silent.take(watches_.open);
+        // A firewall may have dropped the connections to all members, which themselves are well.
+        channel_.replace_connection();
       }
       probe_.reset();
       schedule();

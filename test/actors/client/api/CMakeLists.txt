@@ -24,3 +24,9 @@ set_tests_properties(shared_client_sweeps PROPERTIES ENVIRONMENT TROUPE_FULL_SWE
 
 troupe_python_test(all_clients SCRIPT all_clients_test.py WAITS COST 10
   ARGUMENTS $<TARGET_FILE:troupe> $<TARGET_FILE:troupectl> $<TARGET_FILE:troupe-bench> $<TARGET_FILE:client_conformance>)
+
+add_executable(silent_connections silent_connections.cpp)
+target_compile_options(silent_connections PRIVATE ${TROUPE_WARNINGS} ${TROUPE_TEST_OPTIMIZATION})
+target_link_libraries(silent_connections PRIVATE troupe::client_shared)
+troupe_python_test(client_silent_connections SCRIPT silent_connections_test.py WAITS
+  ARGUMENTS $<TARGET_FILE:troupe-lab> $<TARGET_FILE:silent_connections>)
