@@ -1,5 +1,7 @@
 #include "actors/mesh/reachability_check.hpp"
 
+#include <cerrno>
+#include <cstring>
 #include <fmt/format.h>
 #include <memory>
 
@@ -84,7 +86,8 @@ void reachability_check::check_own_address() {
         });
 }
 
-void reachability_check::revoke_predecessors() {
+bool reachability_check::revoke_predecessors() {
+  bool was_reachable = false;
   for (const auto& [key, entry] : context_.keys.entries()) {
     const auto& other = entry.record;
     // Each machine has its own loopback addresses.
@@ -93,6 +96,7 @@ void reachability_check::revoke_predecessors() {
         || (other.host() != context_.host && !context_.network->is_address_unique())
         || !predecessors_.insert(entry.lease).second)
       continue;
+    was_reachable = was_reachable || other.problem().empty();
     context_.log(false,
                  fmt::format("revoking the lease of process {} on {:?}, which had this address",
                              other.pid(), other.host()));
@@ -104,6 +108,7 @@ void reachability_check::revoke_predecessors() {
                                           kv::to_error(failure).what()));
             });
   }
+  return was_reachable;
 }
 
 std::set<std::string> reachability_check::older_addresses() const {
@@ -123,8 +128,12 @@ void reachability_check::on_offers_changed() {
 
 void reachability_check::check_others() {
   phase_ = phase::others;
-  if (has_reached_itself_ || context_.options.advertise.empty())
-    revoke_predecessors();
+  // The others may have crashed with the predecessor. Its result then stands for this address.
+  if ((has_reached_itself_ || context_.options.advertise.empty()) && revoke_predecessors())
+    context_.after(retry_delay, [this] {
+      if (phase_ != phase::ended && !was_rejected_)
+        conclude({});
+    });
   const auto addresses = older_addresses();
   if (addresses.empty())
     return conclude({});
@@ -137,6 +146,7 @@ void reachability_check::check_others() {
           return;
         const auto failure = response.value_or("it did not call back");
         const bool has_tried = failure.contains(callback_failure);
+        was_rejected_ = was_rejected_ || !failure.contains(std::strerror(ECONNREFUSED));
         if (has_tried && context_.options.check_own_address
             && !context_.network->is_reachable_from(address))
           conclude(fmt::format("has a loopback address, which {} on another machine cannot reach; "

@@ -51,8 +51,8 @@ private:
   /// Calls another process for its own check.
   void call_back(link_id link, const frame& request);
   void check_own_address();
-  /// @pre this process holds its advertised address.
-  void revoke_predecessors();
+  /// Returns whether one of them had passed its check. @pre this process holds its address.
+  bool revoke_predecessors();
   std::set<std::string> older_addresses() const;
   void check_others();
   /// Repeats the check later, unless `problem` is empty.
@@ -71,6 +71,8 @@ private:
   phase phase_ = phase::unstarted;
   bool has_reached_itself_ = false;
   bool was_called_back_ = false;
+  /// An older process has accepted a connection, and the check with it has failed.
+  bool was_rejected_ = false;
 };
 
 } // namespace troupe::meshes

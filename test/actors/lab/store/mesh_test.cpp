@@ -520,16 +520,21 @@ TEST(lab_mesh, reads_and_writes_of_a_durable_counter_are_linearizable) {
 
 TEST(lab_mesh, a_restarted_process_serves_within_a_second) {
   experiment e{"restart", {.fault_period = 4s, .recovery_period = 1s}};
-  e.add_nodes("n", 1, [](host_pointer self, node<host> me) {
+  e.add_nodes("n", 2, [](host_pointer self, node<host> me) {
     self->state.mesh = join_mesh(me, {.ttl = 60s});
-    call(self, me, self->state.mesh.host_entities("many", {}, echo)["x"]);
+    const auto entities = self->state.mesh.host_entities("many", {.shards = 4}, echo);
+    for (int id = 0; id < 20; ++id)
+      call(self, me, entities[std::to_string(id)]);
     return keep_listings(self);
   });
   e.add_troupe();
-  e.always("it has a response",
-           [](const world& w) { return w.now() < 4s || w.count(&host_state::responses, 1) == 1; });
-  const auto result = e.run({.last_seed = 5, .script = "3000 crash nodes=n lasts=1"});
-  EXPECT_TRUE(result.passed()) << result;
+  e.always("it has a response", [](const world& w) {
+    return w.now() < 4s || w.states<host_state>().front().state.responses > 0;
+  });
+  for (const std::string other : {"", "; 3000 crash nodes=n2 lasts=forever"}) {
+    const auto result = e.run({.last_seed = 5, .script = "3000 crash nodes=n1 lasts=1" + other});
+    EXPECT_TRUE(result.passed()) << result;
+  }
 }
 
 // -- Deployments
