@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <fmt/ranges.h>
 #include <fstream>
+#include <poll.h>
 #include <random>
 #include <ranges>
 
@@ -47,46 +48,60 @@ cluster_set::cluster_set(fault_script script, std::uint16_t first_port, bool ser
   main_->resume();
 }
 
-cluster_settings cluster_set::settings_for(const node_config& wanted,
-                                           const started_cluster& of) const {
+cluster_settings cluster_set::settings_for(const started_cluster& of) const {
   auto urls = of.urls | std::views::values | std::ranges::to<std::vector>();
   urls.resize(member_count, std::string{urls.front()});
   return {.label = "etcd at " + urls.front() + ": ",
           .configure =
-            [wanted, serves_v2 = serves_v2_](node_config& own) {
-              copy_client_settings(wanted, own);
+            [wanted = of.settings, serves_v2 = serves_v2_](node_config& own) {
+              copy_client_settings(*wanted, own);
               own.enable_v2 = own.enable_v2 || serves_v2;
             },
           .advertised_urls = urls};
 }
 
-cluster_set::started_ptr cluster_set::find_or_add(const node_config& wanted) {
-  const auto& directory = wanted.data_dir;
-  const std::scoped_lock lock{mutex_};
-  auto found = std::ranges::find_if(started_, [&](const started_ptr& each) {
-    return fs::exists(directory / each->marker)
-           || (each->attached > 0 && !each->founders.empty()
-               && each->founders == wanted.initial_cluster);
-  });
+bool cluster_set::has_ended_process() const {
+  for (const auto& each : started_)
+    for (const int connection : each->data_dirs_by_connection | std::views::keys)
+      if (pollfd closed{connection, POLLRDHUP, 0}; ::poll(&closed, 1, 0) > 0)
+        return true;
+  return false;
+}
+
+cluster_set::started_ptr cluster_set::find_or_add(const node_config& wanted, int connection) {
+  fs::create_directories(wanted.data_dir);
+  const auto directory = fs::canonical(wanted.data_dir);
+  const auto refusal = [&](const char* problem) {
+    return cluster_error{fmt::format("cannot use {:?}: {}", directory.string(), problem)};
+  };
+  std::unique_lock lock{mutex_};
+  // Otherwise a new cluster would be taken for one that the suite has just stopped.
+  has_detached_.wait(lock, [this] { return !has_ended_process(); });
+  auto found = std::ranges::find_if(
+    started_, [&](const started_ptr& each) { return fs::exists(directory / each->marker); });
+  if (found != started_.end() ? !(*found)->data_dirs.contains(directory)
+                              : fs::exists(directory / "member") || fs::exists(directory / "state"))
+    throw refusal("the lab cannot open copied or restored data; start on an empty directory");
+  if (found == started_.end())
+    found = std::ranges::find_if(started_, [&](const started_ptr& each) {
+      return !each->data_dirs_by_connection.empty() && each->founders.size() > 1
+             && each->founders == wanted.initial_cluster && each->token == wanted.cluster_token;
+    });
   if (found == started_.end()) {
     if (wanted.join_existing)
       throw cluster_error{"the lab's etcd cannot join a cluster, or change its members"};
-    if (fs::exists(directory / "member") || fs::exists(directory / "state"))
-      throw cluster_error{
-        fmt::format("the lab's etcd cannot open the data in {:?}; start it on an empty directory",
-                    directory.string())};
     std::random_device random;
-    found =
-      started_.insert(found, std::make_shared<started_cluster>(
-                               fmt::format("troupe-lab-{:08x}{:08x}", random(), random()),
-                               wanted.initial_cluster.size() > 1 ? wanted.initial_cluster
-                                                                 : std::vector<founding_member>{}));
+    found = started_.insert(found, std::make_shared<started_cluster>(
+                                     fmt::format("troupe-lab-{:08x}{:08x}", random(), random()),
+                                     wanted.initial_cluster, wanted.cluster_token));
   }
-  fs::create_directories(directory);
-  if (!std::ofstream{directory / (*found)->marker})
-    throw cluster_error{fmt::format("cannot write in {:?}", directory.string())};
-  (*found)->data_dirs.insert(directory);
-  ++(*found)->attached;
+  auto& to = **found;
+  if (std::ranges::contains(to.data_dirs_by_connection | std::views::values, directory))
+    throw refusal("another etcd is running on it");
+  if (!std::ofstream{directory / to.marker})
+    throw refusal("it is not writable");
+  to.data_dirs.insert(directory);
+  to.data_dirs_by_connection[connection] = directory;
   return *found;
 }
 
@@ -97,7 +112,7 @@ void cluster_set::retire_deleted() {
       std::error_code ignored;
       return fs::exists(directory / each->marker, ignored);
     };
-    if (each->attached > 0 || std::ranges::any_of(each->data_dirs, is_kept))
+    if (!each->data_dirs_by_connection.empty() || std::ranges::any_of(each->data_dirs, is_kept))
       return false;
     if (each->faults) {
       retired_.merge(each->faults->finish());
@@ -107,13 +122,14 @@ void cluster_set::retire_deleted() {
   });
 }
 
-void cluster_set::attach(const node_config& wanted,
+void cluster_set::attach(const node_config& wanted, int connection,
                          const std::function<void(const std::string&)>& serve) {
   retire_deleted();
-  const auto to = find_or_add(wanted);
+  const auto to = find_or_add(wanted, connection);
   const std::shared_ptr<void> detach{nullptr, [&](void*) {
                                        const std::scoped_lock lock{mutex_};
-                                       --to->attached;
+                                       to->data_dirs_by_connection.erase(connection);
+                                       has_detached_.notify_all();
                                      }};
   std::unique_lock own_lock{to->mutex};
   to->urls.try_emplace(wanted.name, wanted.advertise_client_urls.at(0));
@@ -122,8 +138,10 @@ void cluster_set::attach(const node_config& wanted,
   while (!to->faults && to->urls.size() < to->founders.size()
          && to->has_new_url.wait_for(own_lock, max_founder_gap) == std::cv_status::no_timeout) {
   }
+  if (to->running == 0)
+    *to->settings = wanted;
   if (!to->faults) {
-    auto launched = std::make_shared<fault_scheduler>(script_, settings_for(wanted, *to), log_);
+    auto launched = std::make_shared<fault_scheduler>(script_, settings_for(*to), log_);
     const std::scoped_lock lock{mutex_};
     to->faults = std::move(launched);
   } else if (to->running == 0) {

@@ -26,9 +26,10 @@ public:
   }
 
   /// Finds or launches the cluster of an `etcd` with these settings, and calls `serve` with the URL
-  /// of a member. The cluster is suspended while no such call is in progress. @throws
-  /// std::exception
-  void attach(const node_config& wanted, const std::function<void(const std::string&)>& serve);
+  /// of a member. `serve` must return once that process has closed `connection`. A cluster is
+  /// suspended while it has no process. @throws std::exception
+  void attach(const node_config& wanted, int connection,
+              const std::function<void(const std::string&)>& serve);
 
   /// As in `fault_scheduler`, for all clusters. `calm` also applies to later ones.
   std::string inject(const fault& one);
@@ -45,27 +46,31 @@ private:
   struct started_cluster {
     /// Its data directories have a file of this name, in place of data.
     std::string marker;
-    /// Empty unless it was started with several members.
     std::vector<founding_member> founders;
-    /// Guards the next four members.
+    std::string token;
+    /// Guards the next five members.
     std::mutex mutex = {};
     /// The first advertised URL of each process that has come, by name.
     std::map<std::string, std::string> urls = {};
     std::condition_variable has_new_url = {};
     std::size_t running = 0;
+    /// Of the process that has launched or resumed it.
+    std::shared_ptr<node_config> settings = std::make_shared<node_config>();
     /// Null until the launch has succeeded. Writers also hold the set's mutex.
     scheduler_ptr faults = nullptr;
     /// The set's mutex guards these two.
-    std::size_t attached = 0;
+    std::map<int, std::filesystem::path> data_dirs_by_connection = {};
     std::set<std::filesystem::path> data_dirs = {};
   };
 
   using started_ptr = std::shared_ptr<started_cluster>;
 
-  started_ptr find_or_add(const node_config& wanted);
+  started_ptr find_or_add(const node_config& wanted, int connection);
+  /// Whether a process has ended and is still attached. @pre `mutex_` is held.
+  bool has_ended_process() const;
   /// Frees the clusters that nothing can return to.
   void retire_deleted();
-  cluster_settings settings_for(const node_config& wanted, const started_cluster& of) const;
+  cluster_settings settings_for(const started_cluster& of) const;
   std::vector<scheduler_ptr> all() const;
 
   const fault_script script_;
@@ -75,6 +80,7 @@ private:
   std::atomic<bool> is_calm_ = false;
   /// Guards the members below.
   mutable std::mutex mutex_;
+  std::condition_variable has_detached_;
   std::list<started_ptr> started_;
   fault_scheduler::summary retired_;
   milliseconds retired_outage_{};

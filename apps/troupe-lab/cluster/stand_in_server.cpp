@@ -78,7 +78,7 @@ void stand_in_server::serve(stream_listener::socket& process) {
     std::string request;
     boost::asio::read_until(process, boost::asio::dynamic_buffer(request), '\0');
     request.pop_back();
-    clusters_.attach(read_settings(request), [&](const std::string& url) {
+    clusters_.attach(read_settings(request), process.native_handle(), [&](const std::string& url) {
       respond(url.substr(url.rfind(':') + 1));
       boost::asio::read(process, boost::asio::dynamic_buffer(request), ignored);
     });

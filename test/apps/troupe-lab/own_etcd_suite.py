@@ -64,24 +64,33 @@ class Calm(Suite):
         process.kill()
         process.wait()
         self.assertRaises(OSError, count, first)
-        process, again = self.start("a b", listen=first)
+        process, again = self.start("a b", "--max-request-bytes=100", listen=first)
         self.assertEqual((again, count(again)), (first, 1))
+        self.assertRaises(OSError, call, again, "kv/put", key=encoded("k" * 200))
         process.terminate()
         self.assertEqual(process.wait(), -signal.SIGTERM)
         subprocess.run(["rm", "-r", "a b"], check=True)
         self.assertEqual(count(self.start("a b")[1]), 0)
 
-    def test_members_share_a_store(self):
+    def start_pair(self):
         peers = {name: f"http://127.0.0.1:{port}" for name, port in (("a", 1), ("b", 2))}
         cluster = f"--initial-cluster=a={peers['a']},b={peers['b']}"
         with concurrent.futures.ThreadPoolExecutor() as pool:
-            (_, first), (_, second) = pool.map(
+            return list(pool.map(
                 lambda name, host: self.start(name, f"--initial-advertise-peer-urls={peers[name]}", cluster,
-                                              listen=f"http://{host}:0"), peers, ["127.0.0.1", "127.0.0.2"])
+                                              listen=f"http://{host}:0"), peers, ["127.0.0.1", "127.0.0.2"]))
+
+    def test_members_share_a_store_that_the_next_cluster_does_not_get(self):
+        (a, first), (b, second) = self.start_pair()
         call(first, "kv/put", key=encoded("k"))
         self.assertEqual(count(second), 1)
         listed = {url for member in call(first, "cluster/member/list")["members"] for url in member["clientURLs"]}
         self.assertLessEqual(listed, {"http://127.0.0.1:0", "http://127.0.0.2:0"})
+        for process in (a, b):
+            process.kill()
+            process.wait()
+        subprocess.run(["rm", "-r", "a", "b"], check=True)
+        self.assertEqual(count(self.start_pair()[0][1]), 0)
 
     def test_a_socket_and_variables(self):
         self.start("a", listen="unix://client.sock:0", env={"ETCD_MAX_REQUEST_BYTES": "1000"})
@@ -101,12 +110,15 @@ class Calm(Suite):
     def test_refusals(self):
         pathlib.Path("old/member").mkdir(parents=True)
         taken = self.start("a")[1]
+        subprocess.run(["cp", "-r", "a", "copy"], check=True)
+        socket = ["--listen-client-urls=unix://s:0", "--advertise-client-urls=unix://s:0"]
         for status, flags, text in [
             (0, ["--version"], "^etcd Version: 3"),
             (2, ["--no-such-flag"], "no-such-flag"),
             (1, [f"--listen-client-urls={taken}", f"--advertise-client-urls={taken}"], "in use"),
-            (1, ["--data-dir=old", "--listen-client-urls=unix://s:0", "--advertise-client-urls=unix://s:0"],
-             "cannot open the data in"),
+            (1, ["--data-dir=old", *socket], "cannot open copied or restored data"),
+            (1, ["--data-dir=copy", *socket], "cannot open copied or restored data"),
+            (1, ["--data-dir=a", *socket], "another etcd is running"),
         ]:
             done = subprocess.run(["etcd", *flags], capture_output=True, text=True, check=False)
             self.assertEqual(done.returncode, status, done.stderr)
