@@ -1,0 +1,37 @@
+"""How the console shows and edits large, binary and encoded values."""
+
+from console_case import MARKUP, ConsoleCase, field, kubernetes_object, main
+
+
+class Values(ConsoleCase):
+    def test_decodes_kubernetes_objects_as_text(self):
+        for image in ("old", "new\u202e"):
+            self.client.put("/k8s/pod", kubernetes_object("Pod", MARKUP, field(2, field(7, image))))
+        self.open_key("/k8s/pod", f'"kind": "Pod",\n  "metadata": {{\n    "name": "{MARKUP}"')
+        self.page.see_all(".history del, .history ins", ['    "7": "old"', r'    "7": "new\xe2\x80\xae"'])
+        self.assert_no_markup()
+        self.page.click("Hex")
+        self.page.see(".value pre", "6b 38 73 00")
+
+    def test_binary_keys_and_values_survive_links_and_edits(self):
+        key = b"/binary/\xff\x00%&#\\" + "\u202e".encode()
+        self.client.put(key, bytes(range(256)))
+        self.page.open("keys", prefix="/binary/")
+        self.page.click(r"\xff\x00%&#\\\xe2\x80\xae", ".entries a")
+        self.page.see(".value pre", "fd fe ff")
+        self.page.click("Edit")
+        self.page.press("2a ")
+        self.page.click("Escaped")
+        self.page.confirm("Save")
+        self.assertEqual(self.client.value(key), b"*" + bytes(range(256)))
+
+    def test_shows_a_large_value_and_its_diff_in_parts(self):
+        for letter in "ab":
+            self.client.put("/large", "".join(f"{letter}{n:08}\n" for n in range(100_000)))
+        self.open_key("/large", "b00000000")
+        self.page.see(".value footer", "Showing the first 4%")
+        self.page.see_all(".diff .skipped", ["99,800 more lines removed", "99,800 more lines added"])
+
+
+if __name__ == "__main__":
+    main()
