@@ -48,6 +48,9 @@ function showRoute(): void {
   markView(page.name);
   // The first report says who the user is, which the views depend on.
   if (!monitor.report) {
+    if (shown) main.replaceChildren();
+    shown?.lifetime.abort();
+    shown = undefined;
     patch(main, monitor.health?.findings && h("div", { class: "page stack" }, healthNotices()));
     return;
   }
@@ -76,5 +79,5 @@ addEventListener("keydown", (event) => {
   field?.select();
 });
 loginEvents.addEventListener("required", showLogin);
-monitor.subscribe(new AbortController().signal, () => { if (!shown) showRoute(); });
+monitor.subscribe(new AbortController().signal, () => { if (!shown || !monitor.report) showRoute(); });
 monitor.start();

@@ -7,15 +7,15 @@ export class ApiError extends Error {
   constructor(readonly failure: Failure, message: string) {
     super(message);
   }
-
-  /** True if a retry may succeed. A write that failed in this way may have been applied. */
-  get transient(): boolean {
-    return this.failure === "unreachable" || this.failure === "unavailable";
-  }
 }
 
 export function failedWith(error: unknown, failure: Failure): boolean {
   return error instanceof ApiError && error.failure === failure;
+}
+
+/** True if a retry may succeed. A write that failed in this way may have been applied. */
+export function isTransient(error: unknown): boolean {
+  return failedWith(error, "unreachable") || failedWith(error, "unavailable");
 }
 
 export function messageOf(error: unknown): string {

@@ -7,12 +7,14 @@ import type { KeyRange } from "./key_range";
 import { readRange } from "./kv";
 
 export const MAX_SCANNED_KEYS = 10_000;
+export const LEASE_POLL_MS = 3000;
 
 export interface Lease {
   id: bigint;
   grantedSeconds: number;
-  /** On the clock of `performance.now()`. */
-  expiresAt: number;
+  /** The seconds left at `readAt`, which is on the clock of `performance.now()`. */
+  ttl: number;
+  readAt: number;
   keys: Bytes[];
 }
 
@@ -29,7 +31,8 @@ export async function readLease(id: bigint, knownKeys?: Bytes[]): Promise<Lease 
   return {
     id,
     grantedSeconds: Number(reply.grantedTTL),
-    expiresAt: performance.now() + Number(reply.TTL ?? 0) * 1000,
+    ttl: Number(reply.TTL ?? 0),
+    readAt: performance.now(),
     keys: knownKeys ?? (reply.keys ?? []).map((key) => atob(key)).sort(),
   };
 }
@@ -51,6 +54,7 @@ export async function scanLeases(ranges: KeyRange[]): Promise<{ keys: Map<bigint
   return { keys, complete: true };
 }
 
-export function secondsLeft(lease: Lease): number {
-  return Math.max(0, Math.ceil((lease.expiresAt - performance.now()) / 1000));
+/** Counts down only until the next poll is due, and never to 0: the lease may have been renewed since it was read. */
+export function secondsLeft({ ttl, readAt }: Lease): number {
+  return ttl > 0 ? Math.max(1, Math.ceil(ttl - Math.min(performance.now() - readAt, LEASE_POLL_MS) / 1000)) : 0;
 }

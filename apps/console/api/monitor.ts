@@ -131,6 +131,13 @@ class Monitor extends EventTarget {
     });
   }
 
+  /** Drops what another user was shown, such as the anonymous one before authentication was enabled. */
+  loggedIn(user: string): void {
+    if (this.report?.auth.user === user) return;
+    this.report = this.health = undefined;
+    this.dispatchEvent(new Event("change"));
+  }
+
   /** Calls `listener` now and after each poll. */
   subscribe(signal: AbortSignal, listener: () => void): void {
     this.addEventListener("change", listener, { signal });

@@ -40,7 +40,7 @@ function openChange(change: Change, written: () => void): void {
       location.hash = href("keys", { key });
       return;
     }
-    const kept = change.hasDraft ? "Nothing was written, and your draft is kept below." : "Nothing was written.";
+    const kept = `${dialog.refusal}.${change.hasDraft ? " Your draft is kept below." : ""}`;
     const lease = !current && change.seen?.lease ? " If you write it again, it has no lease." : "";
     dialog.show(notice("warn", conflictTitle(change.seen, current),
       kept + lease + (current ? " The other change:" : ""),

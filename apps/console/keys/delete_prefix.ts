@@ -46,11 +46,11 @@ export function confirmDeletePrefix(prefix: Bytes, written: () => void): void {
         dialog.cancel.focus();
         await count();
         dialog.show(notice("warn", "Keys were added or changed after the count",
-          "Nothing was deleted. Check the new count, and confirm again."));
+          `${dialog.refusal}. Check the new count, and confirm again.`));
         return;
       }
       dialog.close();
-      toast(`Deleted ${plural(deleted, "key")}`);
+      toast(deleted > 0 ? `Deleted ${plural(deleted, "key")}` : "The keys are already deleted");
     },
   });
   void count();

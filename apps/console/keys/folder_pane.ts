@@ -1,6 +1,6 @@
 // Lists one level under a prefix, a page at a time.
 
-import { type Access, currentAccess } from "../api/access";
+import { type Access, currentAccess, readLimit } from "../api/access";
 import { clip, covers, prefixRange } from "../api/key_range";
 import { type Entry, type Level, list } from "../api/kv";
 import { monitor } from "../api/monitor";
@@ -60,10 +60,10 @@ export function folderPane(signal: AbortSignal, prefix: Bytes, changed: () => vo
   };
 
   const render = (level: Level, count: number, shown: string[], access: Access) => {
-    const readsAll = covers(access.read, range);
+    const limit = readLimit(access, prefix);
+    const readsAll = limit === "";
     const writable = isReadOnly() ? [] : access.write;
-    const summary = plural(count, "key") + (prefix === folder ? "" : " with this prefix")
-      + (readsAll ? "" : " that you may read");
+    const summary = plural(count, "key") + (prefix === folder ? "" : " with this prefix") + limit;
     patch(header, pathHeader("keys", prefix, summary,
       h("a", { class: "button", href: href("size", { prefix }) }, "Size map"),
       h("a", { class: "button", href: href("log", { prefix }) }, "Log"),

@@ -3,11 +3,11 @@
 // The server keeps no list of them. Each contender puts the key NAME/LEASE, with its lease's ID in hex, and the oldest
 // key under NAME/ holds the lock. A candidate in an election also stores a value.
 
-import { currentAccess } from "../api/access";
+import { type Access, knownAccess, readLimit } from "../api/access";
 import { callEach } from "../api/gateway";
 import { clip, covers, type KeyRange, prefixRange } from "../api/key_range";
 import { type KeyValue, readRange } from "../api/kv";
-import { type Lease, listLeases, MAX_SCANNED_KEYS, readLease, scanLeases } from "../api/leases";
+import { type Lease, LEASE_POLL_MS, listLeases, MAX_SCANNED_KEYS, readLease, scanLeases } from "../api/leases";
 import { href, type Route, type View } from "../route";
 import { type Bytes, label, preview } from "../text/bytes";
 import { formatNumber, plural } from "../text/format";
@@ -39,8 +39,7 @@ async function leasedKeys(read: KeyRange[], prefix: Bytes): ReturnType<typeof sc
   return { keys: new Map(entries), complete: true };
 }
 
-async function findNames(prefix: Bytes): Promise<{ names: Bytes[]; complete: boolean }> {
-  const { read } = await currentAccess();
+async function findNames({ read }: Access, prefix: Bytes): Promise<{ names: Bytes[]; complete: boolean }> {
   const { keys, complete } = await leasedKeys(read, prefix);
   const names = [...keys].flatMap(([lease, attached]) => {
     const suffix = `/${lease.toString(16)}`;
@@ -78,7 +77,7 @@ export function locksView(signal: AbortSignal, { prefix = "" }: Route): View {
   const notes = h("div", { role: "alert" });
   const body = h("div", { class: "stack" }, loading());
   let first = 0;
-  let shown: { locks: Lock[]; first: number; total: number } | undefined;
+  let shown: { locks: Lock[]; first: number; total: number; limit: string } | undefined;
 
   const turnTo = (index: number) => () => {
     first = index;
@@ -86,21 +85,23 @@ export function locksView(signal: AbortSignal, { prefix = "" }: Route): View {
   };
   const render = () => {
     if (!shown) return;
-    const { locks, first: start, total } = shown;
-    const none = () => h("section", { class: "card" }, emptyState("No locks or elections found",
+    const { locks, first: start, total, limit } = shown;
+    const none = () => h("section", { class: "card" }, emptyState(`No locks or elections${limit}`,
       "They appear while a client holds one. Try ", command("lock NAME"), "."));
     patch(body, locks.length > 0 ? locks.map(lockCard) : none(),
       pager(`Page ${start / PAGE + 1} of ${formatNumber(Math.ceil(total / PAGE))}`,
         start > 0 && turnTo(start - PAGE), start + PAGE < total && turnTo(start + PAGE)));
   };
 
-  const refresh = poll(signal, 3000, async () => {
-    const { names, complete } = await findNames(prefix);
+  const refresh = poll(signal, LEASE_POLL_MS, async () => {
+    const access = await knownAccess();
+    const { names, complete } = await findNames(access, prefix);
     if (first >= names.length) first = 0;
     const start = first;
     const locks = await callEach(names.slice(start, start + PAGE), readLock);
-    shown = { locks: locks.filter((lock) => lock.count > 0), first: start, total: names.length };
-    patch(summary, `${formatNumber(names.length)} held`, prefix && ` under ${label(prefix)}`);
+    const limit = readLimit(access, prefix);
+    shown = { locks: locks.filter((lock) => lock.count > 0), first: start, total: names.length, limit };
+    patch(summary, `${formatNumber(names.length)} held`, prefix && ` under ${label(prefix)}`, limit);
     patch(notes, !complete && notice("warn", "This list may be incomplete",
       `Only the first ${formatNumber(MAX_SCANNED_KEYS)} keys were searched. Enter the prefix of your locks.`));
     render();

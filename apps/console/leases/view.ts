@@ -1,9 +1,10 @@
 // The Leases view: each lease with its countdown and keys.
 
-import { currentAccess } from "../api/access";
+import { knownAccess, readLimit } from "../api/access";
 import { callEach } from "../api/gateway";
-import { covers, prefixRange } from "../api/key_range";
-import { type Lease, listLeases, MAX_SCANNED_KEYS, readLease, scanLeases, secondsLeft } from "../api/leases";
+import {
+  type Lease, LEASE_POLL_MS, listLeases, MAX_SCANNED_KEYS, readLease, scanLeases, secondsLeft,
+} from "../api/leases";
 import { href, type Route, type View } from "../route";
 import { label } from "../text/bytes";
 import { formatLease, formatNumber, formatSeconds, plural } from "../text/format";
@@ -31,13 +32,13 @@ export function everySecond(signal: AbortSignal, render: () => void): void {
   signal.addEventListener("abort", () => { clearInterval(timer); });
 }
 
-function leaseRow(lease: Lease, keyLimit: number): Child[] {
+function leaseRow(lease: Lease, keyLimit: number, limit: string): Child[] {
   const rest = lease.keys.length - keyLimit;
   const all = keyLimit === KEYS_IN_LIST && href("leases", { id: formatLease(lease.id) });
   return [leaseLink(lease.id), countdown(lease), formatSeconds(lease.grantedSeconds), [
     lease.keys.slice(0, keyLimit).map((key) => h("div", {}, keyLink(key))),
     rest > 0 && h("a", { class: "muted", href: all }, `and ${formatNumber(rest)} more`),
-    lease.keys.length === 0 && h("span", { class: "muted" }, "None"),
+    lease.keys.length === 0 && h("span", { class: "muted" }, "None", limit),
   ]];
 }
 
@@ -53,7 +54,7 @@ export function leasesView(signal: AbortSignal, { id = "" }: Route): View {
   const notes = h("div", { role: "alert" });
   const body = h("section", { class: "card" }, loading());
   let first = 0;
-  let shown: { leases: Lease[]; first: number; total: number } | undefined;
+  let shown: { leases: Lease[]; first: number; total: number; limit: string } | undefined;
 
   const turnTo = (index: number) => () => {
     first = index;
@@ -61,23 +62,24 @@ export function leasesView(signal: AbortSignal, { id = "" }: Route): View {
   };
   const render = () => {
     if (!shown) return;
-    const { leases, first: start, total } = shown;
+    const { leases, first: start, total, limit } = shown;
     if (leases.length === 0) {
       patch(body, id
         ? emptyState("No such lease", "It has expired or was revoked, or this is not a lease's hexadecimal ID.")
-        : emptyState("No leases", "A lease deletes its keys unless a client renews it. Create one with ",
-          command("lease grant 60"), "."));
+        : emptyState(limit ? `No leases with keys${limit}` : "No leases",
+          "A lease deletes its keys unless a client renews it. Create one with ", command("lease grant 60"), "."));
       return;
     }
-    const rows = leases.map((lease) => leaseRow(lease, id ? KEYS_OF_ONE_LEASE : KEYS_IN_LIST));
-    patch(body, table("leases", ["ID", "Time left", "Granted", "Keys"], rows),
+    const rows = leases.map((lease) => leaseRow(lease, id ? KEYS_OF_ONE_LEASE : KEYS_IN_LIST, limit));
+    patch(body, table("leases", ["ID", "Time left", "Granted", `Keys${limit}`], rows),
       pager(`Page ${start / PAGE + 1} of ${formatNumber(Math.ceil(total / PAGE))}`,
         start > 0 && turnTo(start - PAGE), start + PAGE < total && turnTo(start + PAGE)));
   };
 
-  const refresh = poll(signal, 3000, async () => {
-    const { read } = await currentAccess();
-    const scan = covers(read, prefixRange("")) ? undefined : await scanLeases(read);
+  const refresh = poll(signal, LEASE_POLL_MS, async () => {
+    const access = await knownAccess();
+    const limit = readLimit(access, "");
+    const scan = limit ? await scanLeases(access.read) : undefined;
     const ids = id ? parseId(id) : scan ? [...scan.keys.keys()] : await listLeases();
     ids.sort((a, b) => a < b ? -1 : 1);
     if (first >= ids.length) first = 0;
@@ -85,10 +87,10 @@ export function leasesView(signal: AbortSignal, { id = "" }: Route): View {
     const leases = await callEach(ids.slice(start, start + PAGE), (each) => (
       readLease(each, scan && (scan.keys.get(each) ?? []))
     ));
-    shown = { leases: leases.filter((lease) => lease !== undefined), first: start, total: ids.length };
+    shown = { leases: leases.filter((lease) => lease !== undefined), first: start, total: ids.length, limit };
     patch(summary, id
       ? [`Lease ${label(id, 40)} · `, h("a", { href: href("leases") }, "Show all")]
-      : plural(ids.length, "lease") + (scan ? " with keys that you may read" : ""));
+      : plural(ids.length, "lease") + (limit && ` with keys${limit}`));
     patch(notes, scan?.complete === false && notice("warn", "This list may be incomplete",
       `It covers the first ${formatNumber(MAX_SCANNED_KEYS)} keys that you may read.`));
     render();

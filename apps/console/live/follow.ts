@@ -1,6 +1,6 @@
 // Follows a prefix across pauses and lost connections. It resumes at the next revision, and reports what it cannot get.
 
-import { ApiError } from "../api/http";
+import { isTransient } from "../api/http";
 import { type KeyRange, singleKey } from "../api/key_range";
 import { type KeyValue, readRange } from "../api/kv";
 import { monitor } from "../api/monitor";
@@ -46,7 +46,7 @@ export class Follower {
         await this.stream();
       } catch (error) {
         if (stopped()) return;
-        if (!(error instanceof ApiError && error.transient)) {
+        if (!isTransient(error)) {
           this.listener.state("failed", error);
           return;
         }

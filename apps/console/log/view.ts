@@ -1,5 +1,6 @@
 // The Log view: the changes under a prefix with their authors, newest first, as in `troupectl log`.
 
+import { currentAccess, readLimit } from "../api/access";
 import { type LogChange, readLog } from "../api/authors";
 import { messageOf } from "../api/http";
 import { prefixRange } from "../api/key_range";
@@ -46,10 +47,12 @@ export function logView(signal: AbortSignal, { prefix = "", rev = "" }: Route): 
       next === undefined ? compacted > 0n && `The changes before revision ${compacted} are compacted.`
         : isCut && withConnection("This revision has more changes; troupectl log shows them all."),
     ];
-    replace(content,
-      rows.length > 0 ? table("log", ["Time", ">Revision", "Change", "Key", "Author"], rows) : emptyState("No changes"),
-      h("footer", {}, h("span", { class: "muted" }, notes.filter(Boolean).join(" ")), next !== undefined
-        && h("a", { class: "button", href: href("log", { prefix, rev: `${isCut ? next - 1n : next}` }) }, "Older")));
+    const limit = readLimit(await currentAccess(), prefix);
+    replace(content, rows.length > 0
+      ? table("log", ["Time", ">Revision", "Change", `Key${limit}`, "Author"], rows)
+      : emptyState(limit ? `No changes of keys${limit}` : "No changes"),
+    h("footer", {}, h("span", { class: "muted" }, notes.filter(Boolean).join(" ")), next !== undefined
+      && h("a", { class: "button", href: href("log", { prefix, rev: `${isCut ? next - 1n : next}` }) }, "Older")));
   };
   load().catch((error: unknown) => { replace(content, notice("bad", messageOf(error))); });
   const search = searchForm(keyInput("Prefix", prefix, "Prefix, or empty for all keys"), "Show", (text) => {

@@ -1,7 +1,7 @@
 // The Size view: what fills the store. A measurement reads every version, so it is repeated only on request.
 
+import { currentAccess, readLimit } from "../api/access";
 import { messageOf } from "../api/http";
-import { monitor } from "../api/monitor";
 import { measure, type QuotaUsage, type Usage } from "../api/usage";
 import { pathHeader } from "../keys/path_header";
 import { href, type Route, type View } from "../route";
@@ -60,8 +60,8 @@ function quotaCard(quotas: QuotaUsage[], more: boolean): Child {
   ];
 }
 
-function usageCards(total: Usage, entries: Usage[], quotas: QuotaUsage[]): Child {
-  if (total.bytes === 0) return h("section", { class: "card" }, emptyState("No keys and no history"));
+function usageCards(total: Usage, entries: Usage[], quotas: QuotaUsage[], limit: string): Child {
+  if (total.bytes === 0) return h("section", { class: "card" }, emptyState(`No keys or history${limit}`));
   const legend = h("div", { class: "legend" },
     h("span", { class: "series-0" }, "Live ", h("strong", {}, formatSize(total.liveBytes))),
     h("span", { class: "series-1" }, "History ", h("strong", {}, formatSize(total.historyBytes))));
@@ -95,10 +95,11 @@ export function sizeView(signal: AbortSignal, { prefix = "" }: Route): View {
     try {
       const measured = await measure(prefix, MAP_ENTRIES, signal);
       const { total, entries, compactedBytes, database, quotas, moreQuotas } = measured;
-      summarize(plural(total.keys, "key"), !monitor.report?.auth.root && " that you may read",
+      const limit = readLimit(await currentAccess(), prefix);
+      summarize(plural(total.keys, "key"), limit,
         compactedBytes > 0 && ` · ${formatSize(compactedBytes)} compacted, but not yet removed from storage`,
         ` · measured at ${formatClock(Date.now())}`);
-      replace(content, quotaCard(quotas, moreQuotas), usageCards(total, entries, quotas),
+      replace(content, quotaCard(quotas, moreQuotas), usageCards(total, entries, quotas, limit),
         prefix === "" && database && databaseCard(database));
     } catch (error) {
       summarize("Not measured");

@@ -1,6 +1,6 @@
 // A modal dialog around one write.
 
-import { ApiError, failedWith, messageOf } from "../api/http";
+import { failedWith, isTransient, messageOf } from "../api/http";
 import { isReadOnly } from "../api/read_only";
 import { spaceNotices } from "../cluster/health";
 import { type Child, h, replace } from "./dom";
@@ -24,6 +24,7 @@ export class Dialog {
   private readonly status = h("div", { class: "status", role: "alert" });
   private readonly lifetime = new AbortController();
   private busy = false;
+  private outcomeUnknown = false;
 
   /** Opens the dialog. It outlives a change of route, so that Back does not lose a draft. */
   constructor({ title, body, action, destructive = false, submit, hasDraft }: DialogOptions) {
@@ -68,6 +69,11 @@ export class Dialog {
     this.status.scrollIntoView({ block: "nearest" });
   }
 
+  /** What a refused write means, given the attempts before it. */
+  get refusal(): string {
+    return this.outcomeUnknown ? "Only an earlier attempt may have been applied" : "Nothing was changed";
+  }
+
   /** Runs a write unless one is in flight, and shows its failure. */
   async run(write: () => Promise<void>): Promise<void> {
     if (this.busy) return;
@@ -77,10 +83,11 @@ export class Dialog {
       if (isReadOnly()) throw new Error("The console is in read-only mode.");
       await write();
     } catch (error) {
-      this.show(error instanceof ApiError && error.transient
+      this.outcomeUnknown ||= isTransient(error);
+      this.show(isTransient(error)
         ? notice("warn", "The outcome is unknown", `${error.message} The change may or may not have been applied. `
           + "It is safe to try again: a retry never overwrites a newer change.")
-        : notice("bad", "Nothing was changed", messageOf(error)), failedWith(error, "full") && spaceNotices());
+        : notice("bad", this.refusal, messageOf(error)), failedWith(error, "full") && spaceNotices());
     }
     this.setBusy(false);
   }

@@ -30,8 +30,10 @@ export function showLogin(): void {
     event.preventDefault();
     if (dialog.ariaBusy === "true") return;
     dialog.ariaBusy = "true";
-    logIn(name.value, password.value).then((reloading) => {
+    const user = name.value;
+    logIn(user, password.value).then((reloading) => {
       if (reloading) return;
+      monitor.loggedIn(user);
       dialog.onclose = null;
       dialog.close();
       dialog.remove();

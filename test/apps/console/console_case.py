@@ -1,5 +1,6 @@
 """The base class of the console's tests: Chromium, and a cluster of three. Usage of each: SCRIPT TROUPE [-k NAME]"""
 
+import contextlib
 import sys
 import tempfile
 import unittest
@@ -65,6 +66,18 @@ class ConsoleCase(unittest.TestCase):
             # A write would be in flight, or would have closed the dialog.
             self.assertEqual(len(self.page.texts("dialog:not([aria-busy=true])")), 1, text)
 
+    @contextlib.contextmanager
+    def stopped(self, *members):
+        for member in members:
+            member.kill()
+        try:
+            yield
+        finally:
+            for member in members:
+                member.start()
+            for member in members:
+                member.wait_ready()
+
     def limit(self, pattern, keys):
         """Fills the folders of the keys, and waits until the page's member knows that."""
         self.client.put_all(keys)
@@ -85,6 +98,7 @@ class ConsoleCase(unittest.TestCase):
         call("auth/enable")
         self.client.token = call("auth/authenticate", name="root", password="secret")["token"]
         self.addCleanup(self.browser.get, "about:blank")
+        self.addCleanup(self.browser.execute_script, "sessionStorage.clear()")
         self.addCleanup(Gateway(self.members[0]).get, "/")  # waits until the page's member has disabled auth
         self.addCleanup(call, "auth/role/delete", role="team")
         for user in "root", MARKUP:

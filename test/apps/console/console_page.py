@@ -116,6 +116,13 @@ class Page:
             self.browser.execute_cdp_cmd(
                 "Input.dispatchMouseEvent", {"type": kind, "button": "left", "clickCount": 2, **position})
 
+    def lose_response(self, method):
+        """Makes the page's next call of `method` fail after the server has executed it."""
+        self.browser.execute_script(
+            "const send = fetch; window.fetch = async (path, options) => { const response = await send(path, options);"
+            "if (!path.endsWith(arguments[0])) return response; window.fetch = send; throw new TypeError('lost'); }",
+            method)
+
     def field(self, selector):
         self.see(selector)
         return self.browser.find_element(By.CSS_SELECTOR, selector)

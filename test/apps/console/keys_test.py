@@ -113,7 +113,7 @@ class KeysView(ConsoleCase):
         self.page.see("dialog", "This deletes 2 keys")
         self.client.put("/doomed/late", "v")
         self.page.click("Delete 2 keys")
-        self.page.see("dialog", "Nothing was deleted")
+        self.page.see("dialog", "Nothing was changed")
         self.assert_ignores_second_clicks("Delete 3 keys")
         self.assertIsNotNone(self.client.get("/doomed/a"))
         self.page.confirm("Delete 3 keys")
