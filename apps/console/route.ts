@@ -2,7 +2,7 @@
 
 import { type Bytes, fromText, toHex } from "./text/bytes";
 
-export type Parameters = Partial<Record<"key" | "prefix" | "rev" | "filter" | "id", Bytes>>;
+export type Parameters = Partial<Record<"key" | "prefix" | "rev" | "skip" | "filter" | "id", Bytes>>;
 
 export interface Route extends Parameters {
   view: string;
@@ -24,7 +24,7 @@ export function href(view: string, parameters: Parameters = {}): string {
 export function currentRoute(): Route {
   const [, view = "", query = ""] = /^#\/(\w*)\??(.*)/.exec(location.hash) ?? [];
   const route: Route = { view };
-  for (const [, name, value = ""] of fromText(query).matchAll(/(?:^|&)(key|prefix|rev|filter|id)=([^&]*)/g)) {
+  for (const [, name, value = ""] of fromText(query).matchAll(/(?:^|&)(key|prefix|rev|skip|filter|id)=([^&]*)/g)) {
     const decode = (_: string, digits: string) => String.fromCharCode(parseInt(digits, 16));
     route[name as keyof Parameters] = value.replace(/%([\da-f]{2})/gi, decode);
   }

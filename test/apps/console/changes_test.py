@@ -21,6 +21,19 @@ class Changes(ConsoleCase):
         self.page.see_all(".log a", ["/logged/100", f"/logged/{MARKUP}"])
         self.assert_no_markup()
 
+    def test_older_pages_show_each_change_of_a_large_revision_once(self):
+        keys = [f"/paged/{n:03}" for n in range(450)]
+        self.client.put_all(keys)
+        self.client.call("kv/deleterange", key=encode("/paged/"), range_end=encode("/paged0"))
+        self.client.put("/paged/last", "v")
+        expected = ["/paged/last", *reversed(keys), *reversed(keys)]
+        self.page.open("log", prefix="/paged/")
+        for start in range(0, len(expected), 200):
+            if start:
+                self.page.click("Older")
+            self.page.see_all(".log a", expected[start:start + 200])
+        self.assertEqual(self.page.texts("footer a"), [])
+
 
 if __name__ == "__main__":
     main()
