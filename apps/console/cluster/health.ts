@@ -26,10 +26,14 @@ function findingNotice(finding: Finding): Child {
     finding.commands && h("pre", {}, visibleText(withConnection(finding.commands.join("\n")))));
 }
 
+export function noticesOf(...kinds: string[]): Child[] {
+  return monitor.health?.findings?.filter(({ kind }) => kinds.includes(kind)).map(findingNotice) ?? [];
+}
+
 /** Explains a write that a quota has refused. */
 export function spaceNotices(): Child {
-  const full = monitor.health?.findings?.filter(({ kind }) => kind === "prefix_full" || kind === "alarm_nospace");
-  return full?.length ? full.map(findingNotice) : h("p", {}, "The Size view shows the quotas of your folders.");
+  const full = noticesOf("prefix_full", "alarm_nospace");
+  return full.length > 0 ? full : h("p", {}, "The Size view shows the quotas of your folders.");
 }
 
 export function healthNotices(): Child {

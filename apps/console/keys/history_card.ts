@@ -2,12 +2,13 @@
 
 import { readAuthors } from "../api/authors";
 import type { Decoder } from "../api/decode";
-import { failedWith, messageOf } from "../api/http";
+import { failedWith, isTransient, messageOf } from "../api/http";
 import { type KeyValue, readKey } from "../api/kv";
 import { href } from "../route";
 import type { Bytes } from "../text/bytes";
 import { diffView } from "../ui/diff_view";
 import { type Child, h, patch, replace } from "../ui/dom";
+import { retry } from "../ui/poll";
 import { ValueView } from "../ui/value_view";
 import { badge, button, card, emptyState, loading, segmented } from "../ui/widgets";
 import { restoreKey } from "./change_dialog";
@@ -38,6 +39,7 @@ export class HistoryCard {
   /** Of the latest load. Undefined before the first one, and after a failure. */
   private loading: AbortController | undefined;
   private ready = false;
+  private detailFailed = false;
   /** Counts the updates of the detail, so that a slow one cannot replace a later one. */
   private detailTurn = 0;
 
@@ -57,8 +59,9 @@ export class HistoryCard {
     signal.addEventListener("abort", () => this.loading?.abort());
   }
 
-  /** Reloads the list if the key has changed, or the last load failed. */
+  /** Reloads the list if the key has changed, and repeats a load that failed. */
   update(current: KeyValue | undefined, writable: boolean): void {
+    if (this.detailFailed) void this.renderDetail();
     if (this.loading && current === this.current && writable === this.writable) return;
     this.current = current;
     this.writable = writable;
@@ -107,18 +110,15 @@ export class HistoryCard {
     void this.renderDetail();
   }
 
-  /** After a failure, the next change of the list or the selection tries again. */
   private async loadAuthors(): Promise<void> {
     const missing = this.history.versions.map(({ revision }) => revision).filter((each) => !this.authors.has(each));
     if (missing.length === 0) return;
     for (const revision of missing) this.authors.set(revision, "");
-    const found = await readAuthors(this.key, missing).catch(() => []);
-    for (const [index, revision] of missing.entries()) {
-      const text = found.at(index);
-      if (text === undefined) this.authors.delete(revision);
-      else this.authors.set(revision, text);
-    }
-    this.renderList();
+    await retry(this.signal, async () => {
+      const found = await readAuthors(this.key, missing);
+      for (const [index, revision] of missing.entries()) this.authors.set(revision, found[index] ?? "");
+      this.renderList();
+    });
   }
 
   private renderList(): void {
@@ -150,6 +150,7 @@ export class HistoryCard {
 
   private async renderDetail(): Promise<void> {
     const turn = ++this.detailTurn;
+    this.detailFailed = false;
     const { revision, tab } = this;
     this.toolbar.hidden = revision === undefined;
     if (revision === undefined) {
@@ -164,6 +165,7 @@ export class HistoryCard {
       else if (!version) content = emptyState(`The key did not exist at revision ${revision}`);
     } catch (error) {
       content = emptyState(`Cannot show revision ${revision}`, messageOf(error));
+      if (isTransient(error)) this.detailFailed = true;
     }
     const decoded = version && content === undefined && await this.decode(version.value);
     if (turn !== this.detailTurn) return;

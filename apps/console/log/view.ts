@@ -7,6 +7,7 @@ import { prefixRange } from "../api/key_range";
 import { href, type Route, type View } from "../route";
 import { type Bytes, label } from "../text/bytes";
 import { h, replace } from "../ui/dom";
+import { retry } from "../ui/poll";
 import {
   changeBadge, emptyState, keyInput, keyText, loading, notice, pageHeader, searchForm, table,
 } from "../ui/widgets";
@@ -55,7 +56,7 @@ export function logView(signal: AbortSignal, { prefix = "", rev = "", skip = "" 
     h("footer", {}, h("span", { class: "muted" }, notes.filter(Boolean).join(" ")), next !== undefined
       && h("a", { class: "button", href: href("log", { prefix, rev: `${next}`, skip: `${shown || ""}` }) }, "Older")));
   };
-  load().catch((error: unknown) => { replace(content, notice("bad", messageOf(error))); });
+  void retry(signal, load, (error) => { replace(content, notice("bad", messageOf(error))); });
   const search = searchForm(keyInput("Prefix", prefix, "Prefix, or empty for all keys"), "Show", (text) => {
     const link = href("log", { prefix: text });
     if (link === location.hash) dispatchEvent(new Event("hashchange"));

@@ -2,13 +2,16 @@
 
 import { currentAccess, readLimit } from "../api/access";
 import { messageOf } from "../api/http";
+import { monitor } from "../api/monitor";
 import { measure, type QuotaUsage, type Usage } from "../api/usage";
+import { noticesOf } from "../cluster/health";
 import { pathHeader } from "../keys/path_header";
 import { href, type Route, type View } from "../route";
 import { label } from "../text/bytes";
 import { formatClock, formatNumber, formatSize, plural } from "../text/format";
 import { command, withConnection } from "../ui/command";
 import { type Child, h, patch, replace } from "../ui/dom";
+import { retry } from "../ui/poll";
 import { badge, button, card, emptyState, gauge, keyText, notice, table } from "../ui/widgets";
 import { sizeMap, usageLink } from "./map";
 
@@ -82,6 +85,7 @@ function usageCards(total: Usage, entries: Usage[], quotas: QuotaUsage[], limit:
 
 export function sizeView(signal: AbortSignal, { prefix = "" }: Route): View {
   const header = h("div");
+  const advice = h("div", { class: "stack" });
   const content = h("div", { class: "stack" });
   let busy = false;
   const summarize = (...summary: Child[]) => {
@@ -89,24 +93,25 @@ export function sizeView(signal: AbortSignal, { prefix = "" }: Route): View {
       h("a", { class: "button", href: href("keys", { prefix }) }, "Browse"),
       button("Measure again", () => { if (!busy) void refresh(); })));
   };
+  const load = async () => {
+    summarize("Measuring…");
+    const { total, entries, compactedBytes, database, quotas, moreQuotas } = await measure(prefix, MAP_ENTRIES, signal);
+    const limit = readLimit(await currentAccess(), prefix);
+    summarize(plural(total.keys, "key"), limit,
+      compactedBytes > 0 && ` · ${formatSize(compactedBytes)} compacted, but not yet removed from storage`,
+      ` · measured at ${formatClock(Date.now())}`);
+    replace(content, quotaCard(quotas, moreQuotas), usageCards(total, entries, quotas, limit),
+      prefix === "" && database && databaseCard(database));
+  };
   const refresh = async () => {
     busy = true;
-    summarize("Measuring…");
-    try {
-      const measured = await measure(prefix, MAP_ENTRIES, signal);
-      const { total, entries, compactedBytes, database, quotas, moreQuotas } = measured;
-      const limit = readLimit(await currentAccess(), prefix);
-      summarize(plural(total.keys, "key"), limit,
-        compactedBytes > 0 && ` · ${formatSize(compactedBytes)} compacted, but not yet removed from storage`,
-        ` · measured at ${formatClock(Date.now())}`);
-      replace(content, quotaCard(quotas, moreQuotas), usageCards(total, entries, quotas, limit),
-        prefix === "" && database && databaseCard(database));
-    } catch (error) {
+    await retry(signal, load, (error) => {
       summarize("Not measured");
       replace(content, notice("bad", messageOf(error)));
-    }
+    });
     busy = false;
   };
   void refresh();
-  return { element: h("div", { class: "page stack" }, header, content) };
+  monitor.subscribe(signal, () => { patch(advice, noticesOf("alarm_nospace", "quota_nearly_full")); });
+  return { element: h("div", { class: "page stack" }, header, advice, content) };
 }

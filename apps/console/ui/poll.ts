@@ -1,5 +1,9 @@
 // Repeats background work.
 
+import { isTransient } from "../api/http";
+
+const MAX_RETRY_MS = 8000;
+
 /** Resolves after `ms`, or at once when `signal` aborts. */
 export function sleep(ms: number, signal: AbortSignal): Promise<void> {
   return new Promise((resolve) => {
@@ -11,6 +15,20 @@ export function sleep(ms: number, signal: AbortSignal): Promise<void> {
     const timer = setTimeout(finish, signal.aborted ? 0 : ms);
     signal.addEventListener("abort", finish);
   });
+}
+
+/** Runs `task` once, and again with backoff after each transient failure, until `signal` aborts. Never rejects. */
+export async function retry(signal: AbortSignal, task: () => Promise<void>, onError?: (error: unknown) => void) {
+  for (let waitMs = 1000; !signal.aborted; waitMs = Math.min(2 * waitMs, MAX_RETRY_MS)) {
+    try {
+      await task();
+      return;
+    } catch (error) {
+      onError?.(error);
+      if (!isTransient(error)) return;
+    }
+    await sleep(waitMs, signal);
+  }
 }
 
 /**

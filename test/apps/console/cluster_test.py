@@ -1,5 +1,6 @@
 """The Cluster, Load and Size views of the console."""
 
+import random
 import sys
 import tempfile
 from pathlib import Path
@@ -128,6 +129,19 @@ class Cluster(ConsoleCase):
             successor.wait_ready()
         self.page.see_all(".members .badge.bad", [])
         self.page.see_all(".members .badge.info", ["Leader"])
+
+    def test_size_advises_while_the_store_is_full(self):
+        directory = self.enterContext(tempfile.TemporaryDirectory())
+        (member,) = self.enterContext(founding(1, sys.argv[1], directory, ["--quota-backend-bytes=1000000"]))
+        self.addCleanup(self.browser.get, "about:blank")
+        page = Page(self.browser, member)
+        page.open("size")
+        page.see(".page-header", "0 keys")
+        with self.assertRaisesRegex(AssertionError, "space exceeded"):
+            for number in range(100):
+                Gateway(member).put(f"/full/{number}", random.randbytes(500_000))
+        page.see("main .notice", "NOSPACE")
+        page.see("main .notice pre", f"troupectl --endpoints={member.url} alarm disarm")
 
 
 if __name__ == "__main__":

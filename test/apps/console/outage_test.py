@@ -56,6 +56,26 @@ class Outage(ConsoleCase):
                 "document.querySelector('.countdown').textContent = 'not redrawn'")
             self.page.see(".countdown", "min")
 
+    def test_views_that_were_opened_without_a_server_recover(self):
+        self.client.put("/recover/key", "v")
+        for view, selector in ("log", ".log a"), ("size", ".entries a"):
+            self.page.open("cluster")
+            self.page.see(".members")
+            with self.stopped(self.members[0]):
+                self.page.open(view, prefix="/recover/")
+                self.page.see("main .notice", "cannot be reached")
+            self.page.see(selector, "/recover/key")
+
+    def test_an_old_version_that_was_opened_without_a_server_recovers(self):
+        for value in "first", "second":
+            self.client.put("/versions", value)
+        self.open_key("/versions", "second")
+        self.page.see(".history ins", "second")
+        with self.stopped(self.members[0]):
+            self.page.click("Version 1")
+            self.page.see(".history .empty", "cannot be reached")
+        self.page.see(".history ins", "first")
+
 
 if __name__ == "__main__":
     main()
