@@ -7,6 +7,7 @@ import { href } from "../route";
 import { type Bytes, label, preview } from "../text/bytes";
 import { formatClock, formatSize } from "../text/format";
 import { h } from "../ui/dom";
+import { retry } from "../ui/poll";
 import { changeBadge } from "../ui/widgets";
 
 const MAX_ROWS = 500;
@@ -46,13 +47,14 @@ export class EventTable {
   received = 0;
   private readonly body = h("tbody");
   private items: Item[] = [];
+  private filter: Bytes = "";
   private bytes = 0;
   private timer: number | undefined;
   private readsAuthors = false;
 
   /** `rendered` gets the numbers of changes that are kept, and that match the filter. */
   constructor(
-    private readonly signal: AbortSignal, private readonly range: KeyRange, private filter: Bytes,
+    private readonly signal: AbortSignal, private readonly range: KeyRange,
     private readonly rendered: (kept: number, matching: number) => void,
   ) {
     const columns = ["Received", "Revision", "Change", "Key", "Value", "Author", "Size"];
@@ -87,7 +89,7 @@ export class EventTable {
     this.render();
   }
 
-  render(): void {
+  private render(): void {
     clearTimeout(this.timer);
     this.timer = undefined;
     let kept = 0;
@@ -105,7 +107,7 @@ export class EventTable {
     void this.loadAuthors();
   }
 
-  /** Has one request in flight. If it fails, its rows stay without authors. */
+  /** Has one request in flight. */
   private async loadAuthors(): Promise<void> {
     if (this.readsAuthors) return;
     const missing = this.items.flatMap((item) => {
@@ -118,8 +120,9 @@ export class EventTable {
     if (first === undefined || last === undefined) return;
     this.readsAuthors = true;
     const authors = new Map<bigint, string>();
-    await readLog(this.range, first, last, this.signal, ({ revision, author }) => authors.set(revision, author))
-      .catch(() => undefined);
+    await retry(this.signal, async () => {
+      await readLog(this.range, first, last, this.signal, ({ revision, author }) => authors.set(revision, author));
+    });
     for (const { revision, cell } of missing) cell?.append(authors.get(revision) ?? "");
     this.readsAuthors = false;
     void this.loadAuthors();

@@ -21,17 +21,19 @@ export interface FollowListener {
 export class Follower {
   /** The first revision that has not been delivered. */
   private next: bigint | undefined;
+  /** Where to start if the first connection fails or is paused before it has read the current revision. */
+  private readonly opened = BigInt(monitor.report?.revision ?? 0) + 1n;
   private run = new AbortController();
   private connection = new AbortController();
 
   constructor(signal: AbortSignal, private readonly range: KeyRange, private readonly listener: FollowListener) {
-    signal.addEventListener("abort", () => { this.pause(); });
     // A connection that went silent reports no error by itself.
     monitor.subscribe(signal, () => { if (monitor.error !== undefined) this.connection.abort(); });
   }
 
   /** Closes the watch, so that nothing piles up in the browser. The server's history keeps the changes. */
   pause(): void {
+    this.next ??= this.opened;
     this.run.abort();
     this.connection.abort();
     this.listener.state("paused");
@@ -46,6 +48,7 @@ export class Follower {
         await this.stream();
       } catch (error) {
         if (stopped()) return;
+        this.next ??= this.opened;
         if (!isTransient(error)) {
           this.listener.state("failed", error);
           return;

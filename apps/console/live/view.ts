@@ -3,8 +3,9 @@
 import { currentAccess } from "../api/access";
 import { failedWith } from "../api/http";
 import { covers, prefixRange } from "../api/key_range";
+import { monitor } from "../api/monitor";
 import { href, type Route, type View } from "../route";
-import { type Bytes, label, unescapeBytes } from "../text/bytes";
+import { type Bytes, escapeBytes, label, unescapeBytes } from "../text/bytes";
 import { formatNumber, plural } from "../text/format";
 import { type Child, h, patch } from "../ui/dom";
 import {
@@ -30,16 +31,18 @@ async function deniedNotice(): Promise<Child> {
     prefixes.map((prefix: Bytes) => h("a", { class: "button key", href: href("live", { prefix }) }, label(prefix))));
 }
 
-export function liveView(signal: AbortSignal, { prefix = "", filter = "" }: Route): View {
-  const filterInput = keyInput("Filter", filter, "Filter by key or value");
+/** Returns a function that shows the view, and follows until the signal of that visit aborts. */
+function createView(signal: AbortSignal, prefix: Bytes): (visit: AbortSignal, filter: Bytes) => View {
+  const filterInput = keyInput("Filter", "", "Filter by key or value");
   const link = (to: Bytes) => href("live", { prefix: to, filter: unescapeBytes(filterInput.value) });
   const state = h("span", { id: "follow-state", role: "status" });
   const counts = h("span", { id: "follow-counts", class: "muted" });
   const failure = h("div", { role: "alert" });
   const empty = h("div");
   let running = true;
+  let pausedByUser = false;
 
-  const events = new EventTable(signal, prefixRange(prefix), filter, (kept, matching) => {
+  const events = new EventTable(signal, prefixRange(prefix), (kept, matching) => {
     const total = plural(events.received, "change");
     patch(counts,
       matching < kept && `${formatNumber(matching)} matching, of `,
@@ -49,6 +52,7 @@ export function liveView(signal: AbortSignal, { prefix = "", filter = "" }: Rout
       : emptyState("No changes yet", "Puts and deletes appear here as they happen.")));
   });
   const toggle = button("Pause", () => {
+    pausedByUser = running;
     if (running) follower.pause();
     else void follower.resume();
   });
@@ -68,17 +72,34 @@ export function liveView(signal: AbortSignal, { prefix = "", filter = "" }: Rout
     history.replaceState(null, "", link(prefix));
     events.setFilter(unescapeBytes(filterInput.value));
   };
-  events.render();
-  void follower.resume();
 
-  const search = searchForm(keyInput("Prefix", prefix, "Prefix, or empty for all keys"), "Follow", (text) => {
-    location.hash = link(text);
-  });
   const tools = h("div", { class: "tools end" }, filterInput, toggle, button("Clear", () => { events.clear(); }));
-  return {
-    element: h("div", { class: "page stack" },
-      pageHeader("Live", prefix ? ["Changes under ", keyText(prefix)] : "Changes of all keys", search),
-      failure,
-      h("section", { class: "card" }, h("header", {}, state, counts, tools), events.element, empty)),
+  return (visit, filter) => {
+    filterInput.value = escapeBytes(filter);
+    events.setFilter(filter);
+    if (!pausedByUser) void follower.resume();
+    visit.addEventListener("abort", () => { follower.pause(); });
+    const search = searchForm(keyInput("Prefix", prefix, "Prefix, or empty for all keys"), "Follow", (text) => {
+      location.hash = link(text);
+    });
+    return {
+      element: h("div", { class: "page stack" },
+        pageHeader("Live", prefix ? ["Changes under ", keyText(prefix)] : "Changes of all keys", search),
+        failure,
+        h("section", { class: "card" }, h("header", {}, state, counts, tools), events.element, empty)),
+    };
   };
+}
+
+/** The prefix that was followed last keeps its rows and its position while the user looks at other views. */
+let latest: { id: string; lifetime: AbortController; show: ReturnType<typeof createView> } | undefined;
+
+export function liveView(signal: AbortSignal, { prefix = "", filter = "" }: Route): View {
+  const id = JSON.stringify([monitor.report?.auth.user, prefix]);
+  if (latest?.id !== id) {
+    latest?.lifetime.abort();
+    const lifetime = new AbortController();
+    latest = { id, lifetime, show: createView(lifetime.signal, prefix) };
+  }
+  return latest.show(signal, filter);
 }

@@ -1,6 +1,6 @@
 """The Live and Log views of the console."""
 
-from console_case import MARKUP, ConsoleCase, main
+from console_case import CHANGED_KEYS, MARKUP, ConsoleCase, main
 from console_page import encode
 
 
@@ -33,6 +33,45 @@ class Changes(ConsoleCase):
                 self.page.click("Older")
             self.page.see_all(".log a", expected[start:start + 200])
         self.assertEqual(self.page.texts("footer a"), [])
+
+    def test_live_keeps_its_rows_and_position_while_a_key_is_open(self):
+        self.page.open("live", prefix="/back/")
+        self.page.see("#follow-state", "Following")
+        self.client.put("/back/before", "v")
+        self.page.click("/back/before", ".changes a")
+        self.page.see(".value pre", "v")
+        self.client.put("/back/between", "v")
+        self.browser.back()
+        self.page.see_all(CHANGED_KEYS, ["/back/between", "/back/before"])
+        self.page.click("Pause")
+        self.page.click("/back/before", ".changes a")
+        self.page.see(".value pre", "v")
+        self.browser.back()
+        self.page.see("#follow-state", "Paused")
+
+    def test_live_that_was_opened_without_a_server_misses_nothing(self):
+        for prefix, pauses in ("/late/", False), ("/paused/", True):
+            self.page.open("cluster")
+            self.page.see(".members")
+            with self.stopped(self.members[0]):
+                self.page.open("live", prefix=prefix)
+                self.page.see("#follow-state", "Reconnecting")
+                if pauses:
+                    self.page.click("Pause")
+                self.client.put(prefix + "key", "v")
+            if pauses:
+                self.page.click("Resume")
+            self.page.see_all(CHANGED_KEYS, [prefix + "key"])
+
+    def test_live_and_the_history_ask_again_for_authors(self):
+        self.page.open("live", prefix="/again/")
+        self.page.see("#follow-state", "Following")
+        self.page.lose_response("keys/log")
+        self.client.put("/again/key", "v")
+        self.page.see(".changes .author", "127.0.0.1")
+        self.page.lose_response("keys/authors")
+        self.page.click("/again/key", ".changes a")
+        self.page.see(".versions .author", "127.0.0.1")
 
 
 if __name__ == "__main__":
