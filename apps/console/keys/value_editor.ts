@@ -10,7 +10,7 @@ import { segmented } from "../ui/widgets";
 type Mode = "Text" | "Escaped" | "Hex";
 
 const HINTS = {
-  Text: "Saved as UTF-8.",
+  Text: "Saved as typed, in UTF-8. To write a byte as \\xNN, choose Escaped first.",
   Escaped: "Write any byte as \\xNN, and a backslash as \\\\.",
   Hex: "Two digits per byte. White space is ignored.",
 };
@@ -38,11 +38,28 @@ export class ValueEditor {
     this.element = h("div", {}, header, this.area, this.hint);
     this.write(value, plainText(value) ? "Text" : readableText(value) === undefined ? "Hex" : "Escaped");
     this.area.setSelectionRange(0, 0);
+    this.area.onbeforeinput = (event) => { this.keepCarriageReturns(event); };
   }
 
   /** Undefined while the hex digits are invalid. */
   get value(): Bytes | undefined {
-    const text = this.area.value;
+    return this.parse(this.area.value);
+  }
+
+  /** A textarea drops the CRs of pasted text. In Text mode, pasted lines take the ending of the existing ones. */
+  private keepCarriageReturns(event: InputEvent): void {
+    const { value: text, selectionStart, selectionEnd } = this.area;
+    const [head, pasted, tail] = [text.slice(0, selectionStart), event.data ?? "", text.slice(selectionEnd)];
+    const plain = this.mode === "Text";
+    if (this.mode === "Hex" || !pasted.includes("\r")) return;
+    if (plain && (head + tail).includes("\n") && !/\r(?!\n)/.test(pasted)) return;
+    event.preventDefault();
+    const value = [this.parse(head), plain ? fromText(pasted) : this.parse(pasted), this.parse(tail)].join("");
+    this.write(value, plain && plainText(value) ? "Text" : "Escaped");
+    this.area.selectionEnd = this.area.value.length - tail.length;
+  }
+
+  private parse(text: string): Bytes | undefined {
     if (this.mode === "Text") return fromText(this.crlf ? text.replaceAll("\n", "\r\n") : text);
     return this.mode === "Hex" ? fromHex(text) : unescapeBytes(text);
   }
@@ -58,7 +75,7 @@ export class ValueEditor {
     this.crlf = plain?.crlf ?? false;
     this.area.value = plain?.text
       ?? (mode === "Hex" ? toHex(value, " ").replace(/ (.{1,47})/g, "$1\n") : escapeBytes(value, HIDDEN_IN_VALUE));
-    patch(this.hint, HINTS[mode], this.crlf && " Lines keep their CRLF endings.");
+    patch(this.hint, HINTS[mode], plain && ` Lines end in ${plain.crlf ? "CRLF" : "LF"}.`);
     patch(this.modes, segmented("Edit as", ["Text", "Escaped", "Hex"], mode, (next) => {
       this.write(this.value, next);
     }));

@@ -11,8 +11,8 @@ const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 /** Characters that are invisible, look like a space, or change the layout of the text around them. */
 const HIDDEN = /(?! )[\p{Cc}\p{Cf}\p{Z}\p{Default_Ignorable_Code_Point}]/u;
 
-/** The same for values, which may hold line feeds, tabs, and the joiners that emoji and some scripts need. */
-export const HIDDEN_IN_VALUE = new RegExp(`(?!\\n|\\t|\\u200c|\\u200d|\\ufe0f)${HIDDEN.source}`, "u");
+/** The same for values, which may hold line feeds, tabs, full-width spaces, and the joiners of emoji and scripts. */
+export const HIDDEN_IN_VALUE = new RegExp(`(?!\\n|\\t|\\u3000|\\u200c|\\u200d|\\ufe0f)${HIDDEN.source}`, "u");
 
 /** A possible UTF-8 sequence, or one byte that is not plain printable ASCII. */
 const SPECIAL = /[\xc2-\xdf][\x80-\xbf]|[\xe0-\xef][\x80-\xbf]{2}|[\xf0-\xf4][\x80-\xbf]{3}|[^ -[\]-~]/g;
@@ -88,5 +88,5 @@ export function preview(value: Bytes): string {
   const start = value.slice(0, 2000);
   const complete = start.length < value.length ? start.replace(LAST_SEQUENCE, "") : start;
   if (toText(complete) === undefined) return `(binary)${toHex(start.slice(0, 32), " ")}`;
-  return label(start.replace(/[ \t\r\n]+/g, " ").replace(/^ | $/g, ""), 200);
+  return label(start.replace(/(?:[ \t\r\n]|\xe3\x80\x80)+/g, " ").replace(/^ | $/g, ""), 200);
 }

@@ -11,6 +11,7 @@ from pathlib import Path
 from selenium import webdriver
 from selenium.common.exceptions import ElementClickInterceptedException, StaleElementReferenceException
 from selenium.webdriver.common.by import By
+from selenium.webdriver.common.keys import Keys
 
 sys.path.insert(0, str(Path(__file__).resolve().parents[2] / "support"))
 from deadlines import PATIENCE_SECONDS  # noqa: E402
@@ -131,6 +132,11 @@ class Page:
         field = self.field(selector)
         field.clear()
         field.send_keys(text)
+
+    def paste(self, text):
+        self.browser.execute_cdp_cmd("Browser.grantPermissions", {"permissions": ["clipboardSanitizedWrite"]})
+        self.browser.execute_script("return navigator.clipboard.writeText(arguments[0])", text)
+        webdriver.ActionChains(self.browser).key_down(Keys.CONTROL).send_keys("v").key_up(Keys.CONTROL).perform()
 
     def press(self, *keys):
         webdriver.ActionChains(self.browser).send_keys(*keys).perform()

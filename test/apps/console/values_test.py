@@ -1,6 +1,7 @@
 """How the console shows and edits large, binary and encoded values."""
 
 from console_case import MARKUP, ConsoleCase, field, kubernetes_object, main
+from selenium.webdriver.common.keys import Keys
 
 
 class Values(ConsoleCase):
@@ -31,6 +32,31 @@ class Values(ConsoleCase):
         self.open_key("/large", "b00000000")
         self.page.see(".value footer", "Showing the first 4%")
         self.page.see_all(".diff .skipped", ["99,800 more lines removed", "99,800 more lines added"])
+
+    def test_the_editor_saves_pasted_text_unchanged(self):
+        cases = (("Text", "a\r\nb\r\n", "Text"), ("Text", "a\r\nb\nc\rd", "Escaped"), ("Escaped", "a\r\nb", "Escaped"),
+                 ("Text", r"a\x00b", "Text"))
+        for number, (mode, text, final_mode) in enumerate(cases):
+            self.page.open("keys", key=f"/pasted/{number}")
+            self.page.see(".empty", "This key does not exist")
+            self.page.click("Create")
+            self.page.click(mode)
+            self.page.field("textarea").send_keys("[]", Keys.ARROW_LEFT)
+            self.page.paste(text)
+            self.page.press("!")
+            self.page.see_all("dialog [aria-pressed=true]", [final_mode])
+            self.page.see(".hint", r"\xNN")
+            self.page.confirm("Create")
+            self.assertEqual(self.client.value(f"/pasted/{number}"), f"[{text}!]".encode())
+
+    def test_a_full_width_space_is_text(self):
+        self.page.open("live", prefix="/chinese")
+        self.page.see("#follow-state", "Following")
+        self.client.put("/chinese", "你好\u3000世界")
+        self.page.see(".changes td", "你好 世界")
+        self.open_key("/chinese", "你好\u3000世界")
+        self.page.click("Edit")
+        self.page.see_all("dialog [aria-pressed=true]", ["Text"])
 
 
 if __name__ == "__main__":
