@@ -28,25 +28,33 @@ function splitLines(text: string): string[] {
   return text.match(/[^\n]{1,500}\n?|\n/gu) ?? [];
 }
 
-/** The diff takes quadratic time for unrelated values. Past a budget, all from the first difference on is changed. */
-function changesOf(before: string[], after: string[]): ArrayChange<string>[] {
-  let budget = MAX_COMPARISONS;
+/** The diff takes quadratic time for unrelated lines. Past a budget, all of them count as changed. */
+function boundedDiff(before: string[], after: string[]): ArrayChange<string>[] {
+  const coarse = [{ value: before, removed: true }, { value: after, added: true }];
+  // Lines past the end of the shorter side take time too, but no comparisons.
+  let budget = MAX_COMPARISONS - (before.length - after.length) ** 2;
   const comparator = (a: string, b: string) => {
     if (--budget < 0) throw new RangeError("too many differences");
     return a === b;
   };
   try {
-    return diffArrays(before, after, { comparator });
+    return budget < 0 ? coarse : diffArrays(before, after, { comparator });
   } catch {
-    const shorter = Math.min(before.length, after.length);
-    let head = 0;
-    while (head < shorter && before[head] === after[head]) head++;
-    return [
-      { value: before.slice(0, head) },
-      { value: before.slice(head), removed: true },
-      { value: after.slice(head), added: true },
-    ];
+    return coarse;
   }
+}
+
+function changesOf(before: string[], after: string[]): ArrayChange<string>[] {
+  const shorter = Math.min(before.length, after.length);
+  let [head, tail] = [0, 0];
+  while (head < shorter && before[head] === after[head]) head++;
+  while (head + tail < shorter && before.at(-1 - tail) === after.at(-1 - tail)) tail++;
+  const middle = (lines: string[]) => lines.slice(head, lines.length - tail);
+  return [
+    { value: before.slice(0, head) },
+    ...boundedDiff(middle(before), middle(after)),
+    { value: before.slice(before.length - tail) },
+  ].filter(({ value }) => value.length > 0);
 }
 
 /** An absent key compares as an empty value. */

@@ -19,12 +19,13 @@ export function h<K extends keyof HTMLElementTagNameMap>(tag: K, attributes: Att
     if (typeof value === "function") element.onclick = value;
     else if (value !== false && value !== undefined) element.setAttribute(name, value === true ? "" : value);
   }
-  element.append(...flatten(children));
+  for (const node of flatten(children)) element.append(node);
   return element;
 }
 
 export function replace(parent: Element, ...children: Child[]): void {
-  parent.replaceChildren(...flatten(children));
+  parent.replaceChildren();
+  for (const node of flatten(children)) parent.append(node);
 }
 
 /**

@@ -1,5 +1,8 @@
 """How the console shows and edits large, binary and encoded values."""
 
+import json
+import random
+
 from console_case import MARKUP, ConsoleCase, field, kubernetes_object, main
 from selenium.webdriver.common.keys import Keys
 
@@ -57,6 +60,30 @@ class Values(ConsoleCase):
         self.open_key("/chinese", "你好\u3000世界")
         self.page.click("Edit")
         self.page.see_all("dialog [aria-pressed=true]", ["Text"])
+
+    def test_shows_the_first_version_of_a_value_with_many_lines(self):
+        for key, value in (("/many/lines", "x\n" * 500_000), ("/many/json", json.dumps([0] * 300_000)),
+                           ("/many/bytes", random.Random(1).randbytes(1_000_000))):
+            self.client.put(key, value)
+            self.page.open("keys", key=key)
+            self.page.see(".diff .skipped", "more lines added")
+            self.client.put(key, "short")
+            self.page.see(".diff .skipped", "more lines removed")
+
+    def test_a_long_insertion_leaves_the_lines_around_it_unchanged(self):
+        for middle in "", "new\n" * 100_000:
+            self.client.put("/inserted", f"first\n{middle}last")
+        self.page.open("keys", key="/inserted")
+        self.page.see(".diff .skipped", "99,800 more lines added")
+        self.assertEqual(self.page.texts(".diff > div:not(.skipped), .diff del"), ["first", "last"])
+
+    def test_shows_all_of_a_value_with_many_escapes(self):
+        self.client.put("/escapes", "line\r\n" * 100_000 + "end")
+        self.page.open("keys", key="/escapes")
+        for share in 6, 22, 87:
+            self.page.see(".value footer", f"the first {share}%")
+            self.page.click("Show more", ".value button")
+        self.page.see(".value pre", "end")
 
 
 if __name__ == "__main__":
