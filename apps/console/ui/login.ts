@@ -1,9 +1,10 @@
 // The login form. It covers the page, which keeps its state and any draft for when the same user returns.
 
-import { messageOf } from "../api/http";
+import { isTransient, messageOf } from "../api/http";
 import { monitor } from "../api/monitor";
 import { lastUser, logIn } from "../api/session";
-import { h, replace } from "./dom";
+import { healthNotices } from "../cluster/health";
+import { h, patch, replace } from "./dom";
 import { notice } from "./widgets";
 
 export function showLogin(): void {
@@ -24,7 +25,13 @@ export function showLogin(): void {
     h("label", {}, "User name", name),
     h("label", {}, "Password", password),
     h("button", { class: "primary" }, "Log in"));
-  const dialog = h("dialog", { "id": "login", "aria-labelledby": "login-title", "closedby": "none" }, form);
+  const outage = h("div", { class: "stack", role: "status" });
+  const dialog = h("dialog", { "id": "login", "aria-labelledby": "login-title", "closedby": "none" }, outage, form);
+  const lifetime = new AbortController();
+  // A member that cannot process a login reports its findings to anyone.
+  monitor.subscribe(lifetime.signal, () => {
+    patch(outage, (monitor.health?.degraded ?? isTransient(monitor.health?.error)) && healthNotices());
+  });
 
   form.onsubmit = (event) => {
     event.preventDefault();
@@ -34,12 +41,13 @@ export function showLogin(): void {
     logIn(user, password.value).then((reloading) => {
       if (reloading) return;
       monitor.loggedIn(user);
+      lifetime.abort();
       dialog.onclose = null;
       dialog.close();
       dialog.remove();
     }, (error: unknown) => {
       dialog.ariaBusy = "false";
-      replace(status, notice("bad", messageOf(error), monitor.health?.findings?.[0]?.title));
+      replace(status, notice("bad", messageOf(error)));
       password.select();
     });
   };

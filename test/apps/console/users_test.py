@@ -50,6 +50,18 @@ class Users(ConsoleCase):
         self.client.token = self.client.call("auth/authenticate", name="root", password="secret")["token"]
 
 
+    def test_the_login_form_shows_an_outage(self):
+        self.enable_auth()
+        self.page.open("cluster")
+        self.page.see("#login form")
+        self.assertEqual(self.page.texts("#login .notice"), [])
+        with self.stopped(*self.members[1:]):
+            self.page.see("#login .notice.bad", "quorum")
+            self.browser.refresh()
+            self.page.see("#login .notice.bad", "quorum")
+        self.page.see_all("#login .notice", [])
+        self.client.token = self.client.call("auth/authenticate", name="root", password="secret")["token"]
+
 
 if __name__ == "__main__":
     main()
