@@ -37,6 +37,10 @@ export async function readLease(id: bigint, knownKeys?: Bytes[]): Promise<Lease 
   };
 }
 
+export async function revokeLease(id: bigint): Promise<void> {
+  await call("lease/revoke", { ID: id });
+}
+
 /** Groups the first MAX_SCANNED_KEYS keys of `ranges` by lease. */
 export async function scanLeases(ranges: KeyRange[]): Promise<{ keys: Map<bigint, Bytes[]>; complete: boolean }> {
   const keys = new Map<bigint, Bytes[]>();

@@ -4,10 +4,10 @@ import { messageOf } from "../api/http";
 import { prefixRange } from "../api/key_range";
 import { deletePrefix, readRange } from "../api/kv";
 import type { Bytes } from "../text/bytes";
-import { formatNumber, plural } from "../text/format";
+import { plural } from "../text/format";
 import { Dialog } from "../ui/dialog";
 import { h, replace } from "../ui/dom";
-import { button, keyText, notice, toast } from "../ui/widgets";
+import { button, keyList, keyText, notice, toast } from "../ui/widgets";
 
 const EXAMPLES = 5;
 
@@ -22,9 +22,7 @@ export function confirmDeletePrefix(prefix: Bytes, written: () => void): void {
       countedAt = found.revision;
       replace(summary,
         h("p", {}, "This deletes ", h("strong", {}, plural(found.count, "key")), " under ", keyText(prefix), "."),
-        found.count > 0 && h("ul", { class: "examples" },
-          found.kvs.map((kv) => h("li", {}, keyText(kv.key))),
-          found.more && h("li", { class: "muted" }, `and ${formatNumber(found.count - EXAMPLES)} more`)));
+        keyList(found.kvs.map((kv) => kv.key), found.count));
       dialog.confirm.textContent = `Delete ${plural(found.count, "key")}`;
       dialog.confirm.disabled = found.count === 0;
     } catch (error) {

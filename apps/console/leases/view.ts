@@ -1,10 +1,12 @@
 // The Leases view: each lease with its countdown and keys.
 
-import { knownAccess, readLimit } from "../api/access";
+import { type Access, knownAccess, readLimit } from "../api/access";
 import { callEach } from "../api/gateway";
+import { covers, singleKey } from "../api/key_range";
 import {
   type Lease, LEASE_POLL_MS, listLeases, MAX_SCANNED_KEYS, readLease, scanLeases, secondsLeft,
 } from "../api/leases";
+import { isReadOnly } from "../api/read_only";
 import { href, type Route, type View } from "../route";
 import { label } from "../text/bytes";
 import { formatLease, formatNumber, formatSeconds, plural } from "../text/format";
@@ -14,6 +16,7 @@ import { poll } from "../ui/poll";
 import {
   emptyState, failureNotice, keyInput, keyLink, leaseLink, loading, meter, notice, pageHeader, pager, searchForm, table,
 } from "../ui/widgets";
+import { confirmRevoke } from "./revoke";
 
 const PAGE = 25;
 const KEYS_IN_LIST = 3;
@@ -42,11 +45,20 @@ function leaseRow(lease: Lease, keyLimit: number, limit: string): Child[] {
   ]];
 }
 
-/** Returns no ID for text that is not a hexadecimal int64. */
+function revokeButton(lease: Lease, { write }: Access, written: () => void): Child {
+  return !isReadOnly() && lease.keys.every((key) => covers(write, singleKey(key))) && h("button", {
+    "class": "danger",
+    "aria-label": `Revoke lease ${formatLease(lease.id)}`,
+    "onclick": () => { confirmRevoke(lease, written); },
+  }, "Revoke…");
+}
+
+/** The IDs that the text can mean: in hex, as etcdctl prints them, and in decimal, as JSON has them. */
 function parseId(text: string): bigint[] {
-  const [, sign, digits] = /^\s*(-?)([\da-f]{1,16})\s*$/i.exec(text) ?? [];
-  const id = digits === undefined ? 0n : BigInt(`0x${digits}`) * (sign ? -1n : 1n);
-  return id !== 0n && BigInt.asIntN(64, id) === id ? [id] : [];
+  const [, sign, hex, digits = "0"] = /^\s*(-?)(0x)?([\da-f]{1,19})\s*$/i.exec(text) ?? [];
+  const readings = [`0x${digits}`, !hex && /^\d+$/.test(digits) ? digits : "0"];
+  const ids = new Set(readings.map((each) => BigInt(each) * (sign ? -1n : 1n)));
+  return [...ids].filter((id) => id !== 0n && BigInt.asIntN(64, id) === id);
 }
 
 export function leasesView(signal: AbortSignal, { id = "" }: Route): View {
@@ -54,7 +66,7 @@ export function leasesView(signal: AbortSignal, { id = "" }: Route): View {
   const notes = h("div", { role: "alert" });
   const body = h("section", { class: "card" }, loading());
   let first = 0;
-  let shown: { leases: Lease[]; first: number; total: number; limit: string } | undefined;
+  let shown: { leases: Lease[]; first: number; total: number; access: Access } | undefined;
 
   const turnTo = (index: number) => () => {
     first = index;
@@ -62,16 +74,19 @@ export function leasesView(signal: AbortSignal, { id = "" }: Route): View {
   };
   const render = () => {
     if (!shown) return;
-    const { leases, first: start, total, limit } = shown;
+    const { leases, first: start, total, access } = shown;
+    const limit = readLimit(access, "");
     if (leases.length === 0) {
       patch(body, id
-        ? emptyState("No such lease", "It has expired or was revoked, or this is not a lease's hexadecimal ID.")
+        ? emptyState("No such lease", "It has expired or was revoked, or this is not a lease's ID.")
         : emptyState(limit ? `No leases with keys${limit}` : "No leases",
           "A lease deletes its keys unless a client renews it. Create one with ", command("lease grant 60"), "."));
       return;
     }
-    const rows = leases.map((lease) => leaseRow(lease, id ? KEYS_OF_ONE_LEASE : KEYS_IN_LIST, limit));
-    patch(body, table("leases", ["ID", "Time left", "Granted", `Keys${limit}`], rows),
+    const rows = leases.map((lease) => (
+      [...leaseRow(lease, id ? KEYS_OF_ONE_LEASE : KEYS_IN_LIST, limit), revokeButton(lease, access, refresh)]
+    ));
+    patch(body, table("leases", ["ID", "Time left", "Granted", `Keys${limit}`, ""], rows),
       pager(`Page ${start / PAGE + 1} of ${formatNumber(Math.ceil(total / PAGE))}`,
         start > 0 && turnTo(start - PAGE), start + PAGE < total && turnTo(start + PAGE)));
   };
@@ -87,7 +102,7 @@ export function leasesView(signal: AbortSignal, { id = "" }: Route): View {
     const leases = await callEach(ids.slice(start, start + PAGE), (each) => (
       readLease(each, scan && (scan.keys.get(each) ?? []))
     ));
-    shown = { leases: leases.filter((lease) => lease !== undefined), first: start, total: ids.length, limit };
+    shown = { leases: leases.filter((lease) => lease !== undefined), first: start, total: ids.length, access };
     patch(summary, id
       ? [`Lease ${label(id, 40)} · `, h("a", { href: href("leases") }, "Show all")]
       : plural(ids.length, "lease") + (limit && ` with keys${limit}`));

@@ -3,7 +3,7 @@
 import { failedWith, messageOf } from "../api/http";
 import { href } from "../route";
 import { type Bytes, escapeBytes, label, unescapeBytes } from "../text/bytes";
-import { formatLease } from "../text/format";
+import { formatLease, formatNumber } from "../text/format";
 import { type Child, h, patch } from "./dom";
 
 export type Tone = "good" | "warn" | "bad" | "info" | "plain";
@@ -87,6 +87,12 @@ export function gauge(value: number, total: number, format: (value: number) => s
 
 export function keyText(key: Bytes): HTMLElement {
   return h("span", { class: "key" }, label(key));
+}
+
+/** The first keys of the `count` that a write deletes. */
+export function keyList(keys: Bytes[], count: number): Child {
+  return count > 0 && h("ul", { class: "examples" }, keys.map((key) => h("li", {}, keyText(key))),
+    count > keys.length && h("li", { class: "muted" }, `and ${formatNumber(count - keys.length)} more`));
 }
 
 export function keyLink(key: Bytes): HTMLElement {
