@@ -19,6 +19,8 @@ interface Change extends Omit<DialogOptions, "submit"> {
   override: string;
   /** The start of the confirmation, such as "Saved". */
   done: string;
+  /** For the other change in a conflict. By default it hides the values of a Secret. */
+  decode?: Decoder;
 }
 
 function conflictTitle(seen: KeyValue | undefined, current: KeyValue | undefined): string {
@@ -44,7 +46,7 @@ function openChange(change: Change, written: () => void): void {
     const lease = !current && change.seen?.lease ? " If you write it again, it has no lease." : "";
     dialog.show(notice("warn", conflictTitle(change.seen, current),
       kept + lease + (current ? " The other change:" : ""),
-      current && await diffView(change.seen?.value, current.value),
+      current && await diffView(change.seen?.value, current.value, change.decode),
       button(current ? change.override : "Create it again",
         () => void dialog.run(() => write(current, key)), "danger")));
   };
@@ -83,7 +85,7 @@ export function createKey(prefix: Bytes, written: () => void): void {
   name.setSelectionRange(name.value.length, name.value.length);
 }
 
-export function editKey(seen: KeyValue, written: () => void): void {
+export function editKey(seen: KeyValue, decode: Decoder, written: () => void): void {
   const editor = new ValueEditor(seen.value);
   editor.area.autofocus = true;
   openChange({
@@ -95,10 +97,11 @@ export function editKey(seen: KeyValue, written: () => void): void {
     hasDraft: () => editor.value !== seen.value,
     override: "Replace it with my draft",
     done: "Saved",
+    decode,
   }, written);
 }
 
-export function deleteKey(seen: KeyValue, written: () => void): void {
+export function deleteKey(seen: KeyValue, decode: Decoder, written: () => void): void {
   openChange({
     title: "Delete this key?",
     body: [subject(seen, undefined), h("p", { class: "muted" }, "You can restore it until its history is compacted.")],
@@ -108,6 +111,7 @@ export function deleteKey(seen: KeyValue, written: () => void): void {
     read: () => ({ key: seen.key, value: undefined }),
     override: "Delete it anyway",
     done: "Deleted",
+    decode,
   }, written);
 }
 
@@ -125,5 +129,6 @@ export function restoreKey(seen: KeyValue | undefined, old: KeyValue, decode: De
     read: () => ({ key: old.key, value: old.value }),
     override: "Restore anyway",
     done: "Restored",
+    decode,
   }, written);
 }

@@ -22,6 +22,7 @@ export class HistoryCard {
   readonly element: HTMLElement;
   private readonly history: History;
   private readonly list = h("nav", { "class": "versions", "aria-label": "Versions" }, loading());
+  private readonly title = h("strong");
   private readonly tabs = h("div");
   private readonly baseChoice = h("select", { "aria-label": "Compare with" });
   private readonly restore = h("div", { class: "end" });
@@ -49,7 +50,7 @@ export class HistoryCard {
   ) {
     this.history = new History(key);
     this.toolbar = h("div", { class: "toolbar", hidden: true },
-      this.tabs, this.baseChoice, this.value.formats, this.restore);
+      this.title, this.tabs, this.baseChoice, this.value.formats, this.restore);
     this.element = card("History", null,
       h("div", { class: "history" }, this.list, h("div", {}, this.toolbar, this.detail)));
     this.baseChoice.onchange = () => {
@@ -170,6 +171,7 @@ export class HistoryCard {
     const decoded = version && content === undefined && await this.decode(version.value);
     if (turn !== this.detailTurn) return;
 
+    patch(this.title, version ? `Version ${version.version}, revision ${version.modRevision}` : `Revision ${revision}`);
     patch(this.tabs, segmented("Show", ["Changes", "Value"], tab, (chosen) => {
       this.tab = chosen;
       void this.renderDetail();

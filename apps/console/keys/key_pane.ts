@@ -75,9 +75,9 @@ export function keyPane(signal: AbortSignal, key: Bytes, secrets: SecretsChoice,
     patch(failure);
     patch(header, pathHeader("keys", key, current ? summary(current) : "No current value",
       !writable && badge("plain", "Read only"),
-      writable && current && button("Delete…", () => { deleteKey(current, written); }, "danger"),
+      writable && current && button("Delete…", () => { deleteKey(current, decode, written); }, "danger"),
       writable && (current
-        ? button("Edit", () => { editKey(current, written); }, "primary", stored === undefined)
+        ? button("Edit", () => { editKey(current, decode, written); }, "primary", stored === undefined)
         : button("Create", () => { createKey(key, written); }, "primary"))));
   }, (error) => {
     patch(failure, failureNotice(error));

@@ -45,13 +45,18 @@ function nameCell(base64: string | undefined, unnamed: string): Child {
   return base64 ? keyText(atob(base64)) : h("span", { class: "muted" }, unnamed);
 }
 
+/** A range of all keys starts at a zero byte. */
+function keyCell(base64: string | undefined): Child {
+  return base64 === btoa("\0") ? "(all keys)" : nameCell(base64, "(no key)");
+}
+
 function groupTable(load: Load, group: Group, order: string): Child {
   const entries = [...load[group.field] ?? []];
   const sortBy = MEASURES.find(({ title }) => title === order)?.field;
   if (sortBy) entries.sort((a, b) => Number(b[sortBy] ?? 0) - Number(a[sortBy] ?? 0));
   const rows = entries.slice(0, ROWS).map((entry) => [
     group.field === "prefixes" && entry.name
-      ? h("a", { href: href("keys", { prefix: atob(entry.name) }) }, keyText(atob(entry.name)))
+      ? h("a", { href: href("keys", { prefix: atob(entry.name).replace(/^\0$/, "") }) }, keyCell(entry.name))
       : nameCell(entry.name, group.unnamed),
     ...MEASURES.map(({ field, format }) => gauge(Number(entry[field] ?? 0), Number(load.total?.[field] ?? 0), format)),
   ]);
@@ -65,7 +70,7 @@ function slowestTable(requests: SlowRequest[] = []): Child {
   return table("slowest", columns, requests.map((each) => [
     formatMs(Number(each.duration_us ?? 0) / 1000),
     each.method,
-    nameCell(each.key, "(no key)"),
+    keyCell(each.key),
     nameCell(each.connection, "(local)"),
     nameCell(each.user, "(anonymous)"),
     h("span", { class: "name" }, label(atob(each.member ?? ""))),

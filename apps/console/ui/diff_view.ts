@@ -5,11 +5,12 @@ import { type Decoder, decodeValue } from "../api/decode";
 import type { Bytes } from "../text/bytes";
 import { plural } from "../text/format";
 import { indentJson } from "../text/json";
-import { h } from "./dom";
+import { h, patch } from "./dom";
 import { hexDump, readableText, visibleText } from "./value_view";
 import { emptyState } from "./widgets";
 
 const CONTEXT_LINES = 3;
+/** Each "Show more" quadruples both limits on rows. */
 const MAX_ROWS = 600;
 /** Rows for one run of added or removed lines, so that a long removal leaves room for what replaced it. */
 const MAX_RUN_ROWS = 200;
@@ -67,23 +68,32 @@ export async function diffView(before: Bytes = "", after: Bytes = "", decode: De
   return lineDiff(a.stored, b.stored);
 }
 
-function lineDiff(before: Bytes, after: Bytes): HTMLElement {
+function lineDiff(before: Bytes, after: Bytes, scale = 1): HTMLElement {
   const [a, b, format = ""] = comparable(before, after);
   const changes = changesOf(splitLines(a), splitLines(b));
   const rows: HTMLElement[] = [];
   const note = (text: string) => rows.push(h("div", { class: "skipped" }, text));
+  const onclick = ({ target }: MouseEvent) => {
+    // `patch` may have moved this handler to another element.
+    const shown = (target as Element).closest(".diff");
+    if (shown) patch(shown, [...lineDiff(before, after, 4 * scale).children]);
+  };
+  const cut = (text: string) => {
+    note(text);
+    rows.push(h("button", { "type": "button", "class": "link", "aria-label": "Show more", onclick }, "Show more"));
+  };
   const add = (tag: "ins" | "del" | "div", lines: string[]) => {
     for (const line of lines) rows.push(h(tag, {}, visibleText(line.replace(/\n$/, ""))));
   };
   for (const [index, { value: lines, added, removed }] of changes.entries()) {
-    if (rows.length > MAX_ROWS) {
-      note("Further changes are not shown");
+    if (rows.length > scale * MAX_ROWS) {
+      cut("Further changes are not shown");
       break;
     }
     if (added || removed) {
-      add(added ? "ins" : "del", lines.slice(0, MAX_RUN_ROWS));
-      const rest = lines.length - MAX_RUN_ROWS;
-      if (rest > 0) note(`${plural(rest, "more line")} ${added ? "added" : "removed"}`);
+      add(added ? "ins" : "del", lines.slice(0, scale * MAX_RUN_ROWS));
+      const rest = lines.length - scale * MAX_RUN_ROWS;
+      if (rest > 0) cut(`${plural(rest, "more line")} ${added ? "added" : "removed"}`);
       continue;
     }
     const head = index === 0 ? 0 : CONTEXT_LINES;

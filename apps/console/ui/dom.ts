@@ -2,7 +2,7 @@
 
 export type Child = Node | string | false | null | undefined | Child[];
 
-type Attributes = Record<string, string | boolean | undefined | (() => void)>;
+type Attributes = Record<string, string | boolean | undefined | ((event: MouseEvent) => void)>;
 
 function flatten(children: Child[]): Node[] {
   return children.flatMap((child) => {
@@ -33,8 +33,21 @@ export function replace(parent: Element, ...children: Child[]): void {
  * refresh. The given nodes may be discarded: pass only new ones, with no state but attributes and a click handler.
  */
 export function patch(parent: Element, ...children: Child[]): void {
+  const focused = parent.contains(document.activeElement) ? document.activeElement : null;
+  const identity = identityOf(focused);
+  patchNodes(parent, flatten(children));
+  if (!identity || (focused?.isConnected && identityOf(focused) === identity)) return;
+  // Rows have moved. The focus follows its control, so that Enter cannot act on another row.
+  const moved = [...parent.querySelectorAll<HTMLElement>("a, button")].find((each) => identityOf(each) === identity);
+  (moved ?? parent.closest<HTMLElement>("[tabindex]"))?.focus({ preventScroll: true });
+}
+
+function identityOf(control: Element | null): string | null | undefined {
+  return control?.getAttribute("href") ?? control?.closest("button")?.ariaLabel;
+}
+
+function patchNodes(parent: Element, wanted: Node[]): void {
   const existing = [...parent.childNodes];
-  const wanted = flatten(children);
   for (const [index, node] of wanted.entries()) {
     const old = existing[index];
     if (!old) {
@@ -47,7 +60,7 @@ export function patch(parent: Element, ...children: Child[]): void {
         if (old.getAttribute(name) !== value) old.setAttribute(name, value);
       }
       old.onclick = node.onclick;
-      patch(old, [...node.childNodes]);
+      patchNodes(old, [...node.childNodes]);
     } else if (old.nodeValue !== node.nodeValue) {
       old.nodeValue = node.nodeValue;
     }

@@ -7,6 +7,7 @@ from pathlib import Path
 
 from console_case import MARKUP, NAMES, ConsoleCase, main
 from console_page import Gateway, Page, encode
+from selenium.webdriver.common.keys import Keys
 from server_process import founding, wait_until
 
 
@@ -142,6 +143,25 @@ class Cluster(ConsoleCase):
                 Gateway(member).put(f"/full/{number}", random.randbytes(500_000))
         page.see("main .notice", "NOSPACE")
         page.see("main .notice pre", f"troupectl --endpoints={member.url} alarm disarm")
+
+    def test_load_names_a_read_of_all_keys_and_keeps_the_focus_on_it(self):
+        def scan(key, end):
+            self.client.call("kv/txn", success=[{"request_range": {"key": encode(key), "range_end": encode(end)}}] * 100)
+
+        def rank():
+            return self.page.texts(".prefixes a").index("(all keys)")
+
+        self.client.put_all([f"/rival/{n}" for n in range(100)])
+        scan("\0", "\0")
+        self.page.open("load")
+        self.page.click("Keys scanned")
+        self.page.see(".prefixes a", "(all keys)")
+        self.assertNotIn(r"\x00", self.page.texts("main")[0])
+        self.browser.execute_script("document.querySelector('.prefixes a[href$=keys]').focus()")
+        first_rank = rank()
+        self.page.until(lambda: scan("/rival/", "/rival0") or rank() != first_rank, "another order")
+        self.page.press(Keys.ENTER)
+        self.page.see("h1", "All keys")
 
 
 if __name__ == "__main__":

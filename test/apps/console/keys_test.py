@@ -1,5 +1,7 @@
 """Browsing, changing and restoring keys in the console."""
 
+import json
+
 from console_case import NAMES, ConsoleCase, main
 from console_page import encode
 from selenium.webdriver.common.keys import Keys
@@ -148,6 +150,55 @@ class KeysView(ConsoleCase):
         self.client.call("lease/revoke", ID=lease)
         self.page.see(".versions .author", "127.0.0.1 · lease revoked")
         self.assertRegex(self.page.texts(".versions .author")[1], r"^20\d\d-\d\d-\d\d [\d:]{8} [+-]\d{4} · 127.0.0.1$")
+
+    def test_a_link_to_an_old_version_names_its_revision(self):
+        revisions = [self.client.put("/linked", f"value {number}") for number in range(1, 21)]
+        self.page.open("log", prefix="/linked")
+        self.page.click("/linked", ".log tr:nth-last-child(2) a")
+        self.page.see_all(".history del, .history ins", ["value 1", "value 2"])
+        self.page.see(".toolbar strong", f"Version 2, revision {revisions[1]}")
+
+    def test_a_conflict_and_the_history_show_all_of_a_long_change(self):
+        self.client.put("/long", "original")
+        self.open_key("/long", "original")
+        self.page.click("Edit")
+        self.page.fill("textarea", "mine")
+        lines = [f"line {number}" for number in range(700)]
+        self.client.put("/long", "\n".join(lines))
+        self.page.click("Save")
+        self.page.click("Show more")
+        self.page.see_all("dialog ins", lines)
+        self.page.confirm("Cancel")
+        self.page.click("Show more", ".history button")
+        self.page.see_all(".history ins", lines)
+
+    def test_a_conflict_shows_the_change_of_a_visible_secret(self):
+        def put(token):
+            self.client.put("/secret", json.dumps({"kind": "Secret", "data": {"token": token}}))
+
+        put("first")
+        self.open_key("/secret", "(hidden)")
+        self.page.click("Show values")
+        self.page.see(".value pre", "first")
+        self.page.click("Edit")
+        put("theirs")
+        self.page.click("Save")
+        self.page.see("dialog ins", "theirs")
+
+    def test_the_focus_follows_a_link_that_a_refresh_moves(self):
+        def focused():
+            return self.browser.switch_to.active_element
+
+        self.client.put_all(["/moving/b", "/moving/c"])
+        self.page.open("keys", prefix="/moving/")
+        self.page.see_all(NAMES, ["b", "c"])
+        self.browser.execute_script("document.querySelector('.entries a').focus()")
+        self.client.put("/moving/a", "v")
+        self.page.see_all(NAMES, ["a", "b", "c"])
+        self.assertEqual(focused().text, "b")
+        self.client.call("kv/deleterange", key=encode("/moving/b"))
+        self.page.see_all(NAMES, ["a", "c"])
+        self.assertNotEqual(focused().tag_name, "a")
 
 
 if __name__ == "__main__":
