@@ -133,7 +133,7 @@ class Monitor extends EventTarget {
 
   /** Drops what another user was shown, such as the anonymous one before authentication was enabled. */
   loggedIn(user: string): void {
-    if (this.report?.auth.user === user) return;
+    if (!this.report || this.report.auth.user === user) return;
     this.report = this.health = undefined;
     this.dispatchEvent(new Event("change"));
   }

@@ -45,13 +45,14 @@ export function logView(signal: AbortSignal, { prefix = "", rev = "", skip = "" 
     ]);
     const next = changes[end]?.revision;
     const shown = end - changes.findIndex(({ revision }) => revision === next);
+    const limit = readLimit(await currentAccess(), prefix);
     const notes = [
+      limit && `This shows only the keys${limit}.`,
       !showsAuthors && "Only the role root sees authors.",
       next === undefined && compacted > 0n && `The changes before revision ${compacted} are compacted.`,
     ];
-    const limit = readLimit(await currentAccess(), prefix);
     replace(content, rows.length > 0
-      ? table("log", ["Time", ">Revision", "Change", `Key${limit}`, "Author"], rows)
+      ? table("log", ["Time", ">Revision", "Change", "Key", "Author"], rows)
       : emptyState(limit ? `No changes of keys${limit}` : "No changes"),
     h("footer", {}, h("span", { class: "muted" }, notes.filter(Boolean).join(" ")), next !== undefined
       && h("a", { class: "button", href: href("log", { prefix, rev: `${next}`, skip: `${shown || ""}` }) }, "Older")));

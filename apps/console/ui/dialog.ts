@@ -85,7 +85,7 @@ export class Dialog {
     } catch (error) {
       this.outcomeUnknown ||= isTransient(error);
       this.show(isTransient(error)
-        ? notice("warn", "The outcome is unknown", `${error.message} The change may or may not have been applied. `
+        ? notice("warn", "The outcome is unknown", `${messageOf(error)} The change may or may not have been applied. `
           + "It is safe to try again: a retry never overwrites a newer change.")
         : notice("bad", this.refusal, messageOf(error)), failedWith(error, "full") && spaceNotices());
     }

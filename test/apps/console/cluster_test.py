@@ -146,7 +146,8 @@ class Cluster(ConsoleCase):
 
     def test_load_names_a_read_of_all_keys_and_keeps_the_focus_on_it(self):
         def scan(key, end):
-            self.client.call("kv/txn", success=[{"request_range": {"key": encode(key), "range_end": encode(end)}}] * 100)
+            request = {"request_range": {"key": encode(key), "range_end": encode(end)}}
+            self.client.call("kv/txn", success=[request] * 100)
 
         def rank():
             return self.page.texts(".prefixes a").index("(all keys)")

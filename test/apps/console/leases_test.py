@@ -27,7 +27,7 @@ class Leases(ConsoleCase):
         return int(lease)
 
     def test_finds_a_lease_by_each_form_of_its_id(self):
-        for lease in self.grant("/found/large"), self.grant("/found/small", ID=1234), self.grant("/found/minus", ID=-77):
+        for lease in self.grant(), self.grant(ID=1234), self.grant(ID=-77):
             self.page.open("leases")
             for text in f"{lease:x}", f"{lease:#X}", f"{lease}":
                 self.page.fill("[aria-label='Lease ID']", text + "\n")
