@@ -1,13 +1,11 @@
 // Follows a prefix across pauses and lost connections. It resumes at the next revision, and reports what it cannot get.
 
-import { isTransient } from "../api/http";
+import { isTransient, unreachable } from "../api/http";
 import { type KeyRange, singleKey } from "../api/key_range";
 import { type KeyValue, readRange } from "../api/kv";
 import { monitor } from "../api/monitor";
 import { watch } from "../api/watch";
-import { sleep } from "../ui/poll";
-
-const RETRY_MS = 1000;
+import { retry } from "../ui/poll";
 
 export type FollowState = "connecting" | "following" | "reconnecting" | "paused" | "failed";
 
@@ -41,22 +39,13 @@ export class Follower {
 
   async resume(): Promise<void> {
     const { signal } = this.run = new AbortController();
-    const stopped = () => signal.aborted;
     this.listener.state("connecting");
-    while (!stopped()) {
-      try {
-        await this.stream();
-      } catch (error) {
-        if (stopped()) return;
-        this.next ??= this.opened;
-        if (!isTransient(error)) {
-          this.listener.state("failed", error);
-          return;
-        }
-        this.listener.state("reconnecting");
-      }
-      await sleep(RETRY_MS, signal);
-    }
+    await retry(signal, () => this.stream(), (error) => {
+      if (signal.aborted) return;
+      this.next ??= this.opened;
+      if (isTransient(error)) this.listener.state("reconnecting");
+      else this.listener.state("failed", error);
+    });
   }
 
   private async stream(): Promise<void> {
@@ -64,14 +53,14 @@ export class Follower {
     const stale = monitor.readsLocally;
     const { revision } = await readRange(singleKey(this.range.key), { count_only: true, serializable: stale });
     const closed = () => signal.aborted;
-    if (closed()) return;
+    if (closed()) throw unreachable();
     if (!stale && this.next !== undefined && this.next > revision + 1n) {
       this.listener.gap(`The store was restored or replaced: revision ${revision} follows ${this.next - 1n}.`);
       this.next = undefined;
     }
     this.next ??= revision + 1n;
     for await (const message of watch(this.range, this.next, signal)) {
-      if (closed()) return;
+      if (closed()) throw unreachable();
       if (message.type === "created") {
         this.listener.state("following");
       } else if (message.type === "compacted") {

@@ -2,10 +2,10 @@
 
 import { isTransient } from "../api/http";
 
-const MAX_RETRY_MS = 8000;
+const RETRY_MS = 2000;
 
 /** Resolves after `ms`, or at once when `signal` aborts. */
-export function sleep(ms: number, signal: AbortSignal): Promise<void> {
+function sleep(ms: number, signal: AbortSignal): Promise<void> {
   return new Promise((resolve) => {
     const finish = () => {
       clearTimeout(timer);
@@ -17,9 +17,9 @@ export function sleep(ms: number, signal: AbortSignal): Promise<void> {
   });
 }
 
-/** Runs `task` once, and again with backoff after each transient failure, until `signal` aborts. Never rejects. */
+/** Runs `task` once, and again after each transient failure, until `signal` aborts. Never rejects. */
 export async function retry(signal: AbortSignal, task: () => Promise<void>, onError?: (error: unknown) => void) {
-  for (let waitMs = 1000; !signal.aborted; waitMs = Math.min(2 * waitMs, MAX_RETRY_MS)) {
+  while (!signal.aborted) {
     try {
       await task();
       return;
@@ -27,7 +27,7 @@ export async function retry(signal: AbortSignal, task: () => Promise<void>, onEr
       onError?.(error);
       if (!isTransient(error)) return;
     }
-    await sleep(waitMs, signal);
+    await sleep(RETRY_MS, signal);
   }
 }
 
