@@ -5,6 +5,7 @@
 
 #include <algorithm>
 #include <array>
+#include <dlfcn.h>
 #include <span>
 #include <utility>
 
@@ -24,6 +25,13 @@ nghttp2_session* create_server_session(http2_arena& arena,
   nghttp2_option_set_no_http_messaging(option, 1);
   // `on_reset` limits them instead: nghttp2 would queue its GOAWAY without notice.
   nghttp2_option_set_stream_reset_rate_limit(option, UINT32_MAX, UINT32_MAX);
+  // From 1.67 on, nghttp2 ends a connection after 1,000 DATA frames on closed streams. A client's
+  // END_STREAM is one whenever our response has overtaken it.
+  static auto* const set_glitch_limit =
+    reinterpret_cast<void (*)(nghttp2_option*, std::uint64_t, std::uint64_t)>(
+      ::dlsym(RTLD_DEFAULT, "nghttp2_option_set_glitch_rate_limit"));
+  if (set_glitch_limit != nullptr)
+    set_glitch_limit(option, UINT32_MAX, UINT32_MAX);
 #ifdef __SANITIZE_ADDRESS__
   arena.seal(); // The sanitizer cannot see overflows inside the arena.
 #endif
@@ -152,9 +160,11 @@ void http2_session::receive(std::string_view bytes, time_point now, heard& out) 
   context_.out = &out;
   lifetime_.on_input();
   std::string filtered;
-  bytes = goaway_filter_.apply(bytes, filtered);
+  auto [accepted, dropped_resets] = frame_filter_.apply(bytes, filtered);
   auto taken = nghttp2_session_mem_recv(
-    context_.session, reinterpret_cast<const std::uint8_t*>(bytes.data()), bytes.size());
+    context_.session, reinterpret_cast<const std::uint8_t*>(accepted.data()), accepted.size());
+  for (; dropped_resets > 0; --dropped_resets)
+    on_reset();
   // Protocol errors are answered by nghttp2 with GOAWAY; what comes back here is a flood or no
   // HTTP/2 at all, and gets nothing.
   if (taken < 0)

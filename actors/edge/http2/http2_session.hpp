@@ -1,6 +1,6 @@
 #pragma once
 
-#include "actors/edge/http2/goaway_filter.hpp"
+#include "actors/edge/http2/frame_filter.hpp"
 #include "actors/edge/http2/http2_arena.hpp"
 #include "actors/edge/http2/http2_context.hpp"
 #include "actors/edge/http2/http2_grpc_calls.hpp"
@@ -123,7 +123,7 @@ private:
   http2_lifetime lifetime_{context_};
   http2_grpc_calls calls_{context_};
   http2_plain_http http_{context_};
-  goaway_filter goaway_filter_;
+  frame_filter frame_filter_;
 
   /// Set while `write` runs.
   std::vector<char>* to_ = nullptr;
