@@ -3,13 +3,18 @@
 #include "actors/runtime/text/base64.hpp"
 #include "actors/runtime/text/rfc3339.hpp"
 #include "actors/runtime/text/utf8.hpp"
+#include "messages/varint.hpp"
 #include "messages/wire_reader.hpp"
+#include "storage/fs/crc32c.hpp"
 
 #include <algorithm>
 #include <array>
+#include <boost/endian/conversion.hpp>
 #include <cstdint>
 #include <fmt/format.h>
+#include <isa-l/igzip_lib.h>
 #include <map>
+#include <memory>
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <span>
@@ -24,6 +29,9 @@ using json = nlohmann::ordered_json;
 
 constexpr std::string_view protobuf_magic{"k8s\0", 4};
 constexpr std::string_view encrypted_magic = "k8s:enc:";
+/// From Kubernetes 1.38. A byte for the method and a CRC32C follow.
+constexpr std::string_view compressed_magic{"\0k8s", 4};
+constexpr std::size_t max_uncompressed_bytes = std::size_t{16} << 20;
 constexpr std::string_view hidden_text = "(hidden)";
 /// Messages beyond these limits are shown as bytes.
 constexpr int max_depth = 16;
@@ -253,9 +261,36 @@ decoded_value describe_encrypted(std::string_view rest) {
   return {indented(object)};
 }
 
-} // namespace
+/// Returns none if the value is damaged, too large, or has an unknown method.
+std::optional<std::string> decompress(std::string_view value) {
+  const auto magic_and_method = value.substr(0, compressed_magic.size() + 1);
+  if (value.size() < magic_and_method.size() + sizeof(std::uint32_t))
+    return std::nullopt;
+  const auto stored_crc = boost::endian::load_little_u32(
+    reinterpret_cast<const unsigned char*>(value.data() + magic_and_method.size()));
+  value.remove_prefix(magic_and_method.size() + sizeof stored_crc);
+  if (stored_crc
+      != storage::crc32c(std::as_bytes(std::span{value}),
+                         storage::crc32c(std::as_bytes(std::span{magic_and_method}))))
+    return std::nullopt;
+  if (magic_and_method.back() == 0)
+    return std::string{value};
+  std::uint64_t size = 0;
+  if (magic_and_method.back() != 1 || !take_varint(value, size) || size > max_uncompressed_bytes)
+    return std::nullopt;
+  std::string plain(size, '\0');
+  const auto state = std::make_unique<inflate_state>();
+  isal_inflate_init(state.get());
+  state->next_in = reinterpret_cast<std::uint8_t*>(const_cast<char*>(value.data()));
+  state->avail_in = static_cast<std::uint32_t>(value.size());
+  state->next_out = reinterpret_cast<std::uint8_t*>(plain.data());
+  state->avail_out = static_cast<std::uint32_t>(plain.size());
+  if (isal_inflate_stateless(state.get()) != ISAL_DECOMP_OK || state->avail_out != 0)
+    return std::nullopt;
+  return plain;
+}
 
-decoded_value decode_value(std::string_view value, bool show_secrets) {
+decoded_value decode_uncompressed(std::string_view value, bool show_secrets) {
   if (value.starts_with(protobuf_magic))
     return decode_protobuf(value.substr(protobuf_magic.size()), show_secrets);
   if (value.starts_with(encrypted_magic))
@@ -263,6 +298,21 @@ decoded_value decode_value(std::string_view value, bool show_secrets) {
   if (value.starts_with('{') && value.find("\"Secret\"") != std::string_view::npos)
     return decode_json_secret(value, show_secrets);
   return {};
+}
+
+} // namespace
+
+decoded_value decode_value(std::string_view value, bool show_secrets) {
+  if (!value.starts_with(compressed_magic))
+    return decode_uncompressed(value, show_secrets);
+  const auto plain = decompress(value);
+  if (auto decoded = decode_uncompressed(plain.value_or(""), show_secrets); !decoded.json.empty())
+    return decoded;
+  if (plain && plain->starts_with('{') && is_utf8(*plain)) // A custom resource.
+    return {*plain};
+  // It may be a Secret.
+  return {indented({{"undecoded", show_secrets ? text_or_base64(value) : json(hidden_text)}}),
+          true};
 }
 
 } // namespace troupe::kubernetes

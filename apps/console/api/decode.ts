@@ -19,11 +19,13 @@ export type Decoder = (value: Bytes) => Promise<Decoded>;
 
 /** Never rejects. A Secret stays hidden if the request fails. */
 export async function decodeValue(value: Bytes, showSecrets = false): Promise<Decoded> {
-  if (!/^k8s(\0|:enc:)/.test(value) && !isSecret(value)) return { readable: value, stored: value };
+  const isCompressed = value.startsWith("\0k8s");
+  if (!isCompressed && !/^k8s(\0|:enc:)/.test(value) && !isSecret(value))
+    return {readable : value, stored : value};
   const request = { value: btoa(value), show_secrets: showSecrets };
   const reply: Reply = await call<Reply>("keys/decode", request)
     .catch((error: unknown) => ({ json: `Cannot decode this value. ${messageOf(error)}`, failed: true }));
-  const { json, secret = false, failed = false } = reply;
+  const {json, failed = false, secret = failed&& isCompressed} = reply;
   const stored = showSecrets || !(secret || isSecret(value)) ? value : undefined;
   return { readable: json ? fromText(json) : stored ?? "(hidden)", stored, failed };
 }

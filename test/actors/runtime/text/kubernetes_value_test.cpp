@@ -1,4 +1,5 @@
 #include "actors/runtime/text/kubernetes_value.hpp"
+#include "storage/fs/crc32c.hpp"
 #include "test/support/kubernetes_objects.hpp"
 
 #include <gmock/gmock.h>
@@ -55,6 +56,26 @@ TEST(kubernetes_value, hides_a_malformed_secret) {
     EXPECT_THAT(json, HasSubstr("(hidden)"));
     EXPECT_THAT(json, Not(HasSubstr("hunter2")));
   }
+}
+
+std::string compressed(char method, const std::string& body) {
+  const auto head = std::string{"\0k8s", 4} + method;
+  const auto covered = head + body;
+  const auto crc = storage::crc32c(std::as_bytes(std::span{covered}));
+  return head + std::string{reinterpret_cast<const char*>(&crc), sizeof crc} + body;
+}
+
+TEST(kubernetes_value, reads_a_compressed_value_and_hides_a_damaged_one) {
+  const auto secret = test::kubernetes_secret("hunter2");
+  EXPECT_EQ(decode_value(compressed(0, secret), false).json, decode_value(secret, false).json);
+  const std::string deflated{"\xab\x56\x4a\x54\xb2\x52\xaa\xc0\x02\x94\x6a\x01", 12};
+  const auto value = compressed(1, "\x1c" + deflated);
+  expect_decoded(value, R"({"a": "xxxxxxxxxxxxxxxxxxxx"})");
+  for (const auto& damaged :
+       {value.substr(0, 6), value + 'x', compressed(2, secret), compressed(0, "hunter2"),
+        compressed(1, "\x1b" + deflated), compressed(1, "\x1d" + deflated),
+        compressed(1, "\xff\xff\xff\xff\x7f" + deflated)})
+    expect_decoded(damaged, R"-({"undecoded": "(hidden)"})-");
 }
 
 TEST(kubernetes_value, names_the_provider_of_an_encrypted_value) {
