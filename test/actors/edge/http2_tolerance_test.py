@@ -1,6 +1,7 @@
 """Pings, GOAWAY frames, resets and header fields that etcd accepts. Usage: http2_tolerance_test.py TROUPE"""
 
 import contextlib
+import socket
 import struct
 import unittest
 
@@ -22,6 +23,7 @@ class Tolerance(TlsCase):
         super().setUp()
         self.start()
         self.socket = self.connect_tls(protocols=("h2",))
+        self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.input = self.enterContext(self.socket.makefile("rb"))
         self.socket.sendall(PREFACE + frame(SETTINGS, 0, 0) + frame(SETTINGS, ACK, 0))
 
