@@ -33,6 +33,9 @@ ${ARG_DESCRIPTION}" PARENT_SCOPE)
   # A directory named after the package has its maintainer scripts.
   file(GLOB control_files ${CMAKE_CURRENT_SOURCE_DIR}/${name}/*)
   set(${prefix}_PACKAGE_CONTROL_EXTRA "${control_files}" PARENT_SCOPE)
+  if(control_files)
+    set(${prefix}_PACKAGE_CONTROL_STRICT_PERMISSION ON PARENT_SCOPE)
+  endif()
 
   install(FILES copyright ../../NOTICE ${generated}/changelog.Debian.gz
     DESTINATION usr/share/doc/${name} COMPONENT ${name})
@@ -105,6 +108,12 @@ debian_package(libtroupe-client
   SECTION libs
   SUMMARY "distributed key-value store compatible with etcd - client library"
   DESCRIPTION "This package has the shared client library, which also works with etcd.\nIt needs the libstdc++ of GCC 16.")
+file(WRITE ${generated}/shlibs
+  "libtroupe-client ${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR} libtroupe-client ${this_version}\n")
+file(WRITE ${generated}/triggers "activate-noawait ldconfig\n")
+# CPack's strict permissions would make the triggers executable.
+file(CHMOD ${generated}/shlibs ${generated}/triggers PERMISSIONS OWNER_READ OWNER_WRITE GROUP_READ WORLD_READ)
+set(CPACK_DEBIAN_LIBTROUPE-CLIENT_PACKAGE_CONTROL_EXTRA ${generated}/shlibs ${generated}/triggers)
 install(DIRECTORY ${STAGE}/client/usr/ DESTINATION usr COMPONENT libtroupe-client)
 
 debian_package(libtroupe-client-dev
@@ -162,7 +171,6 @@ set(CPACK_PACKAGE_DESCRIPTION_SUMMARY "")
 set(CPACK_DEB_COMPONENT_INSTALL ON)
 set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
 set(CPACK_DEBIAN_PACKAGE_ARCHITECTURE ${ARCHITECTURE})
-set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
 set(CPACK_DEBIAN_PACKAGE_MAINTAINER "${MAINTAINER}")
 set(CPACK_DEBIAN_PACKAGE_RELEASE ${REVISION})
 set(CPACK_DEBIAN_PACKAGE_SECTION database)

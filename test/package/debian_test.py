@@ -77,7 +77,7 @@ class InChroot(unittest.TestCase):
 class Files(unittest.TestCase):
     def test_lintian_reports_no_errors(self):
         files = sorted((DIRECTORY / "packages").glob("*.deb"))
-        self.assertEqual(len(files), 5)
+        self.assertEqual(len(files), 7)
         print(run("lintian", "--allow-root", "--fail-on", "error", *files))
 
     def test_revision_and_maintainer_are_set(self):
