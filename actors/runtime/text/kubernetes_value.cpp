@@ -84,8 +84,7 @@ std::string_view field_of(std::string_view message, std::uint64_t number) {
 
 bool is_text(std::string_view bytes, std::string_view allowed_controls) {
   const auto is_allowed = [&](char c) {
-    return static_cast<unsigned char>(c) >= ' '
-           || allowed_controls.find(c) != std::string_view::npos;
+    return static_cast<unsigned char>(c) >= ' ' || allowed_controls.contains(c);
   };
   return std::ranges::all_of(bytes, is_allowed) && is_utf8(bytes);
 }
@@ -295,7 +294,7 @@ decoded_value decode_uncompressed(std::string_view value, bool show_secrets) {
     return decode_protobuf(value.substr(protobuf_magic.size()), show_secrets);
   if (value.starts_with(encrypted_magic))
     return describe_encrypted(value.substr(encrypted_magic.size()));
-  if (value.starts_with('{') && value.find("\"Secret\"") != std::string_view::npos)
+  if (value.starts_with('{') && value.contains("\"Secret\""))
     return decode_json_secret(value, show_secrets);
   return {};
 }

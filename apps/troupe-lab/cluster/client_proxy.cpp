@@ -68,9 +68,7 @@ bool client_proxy::inspect(connection& from, std::string_view bytes) {
   if (begins_drop)
     drop_responses();
   from.tail += bytes;
-  const auto was_sent = [&](const std::string& pattern) {
-    return from.tail.find(pattern) != std::string::npos;
-  };
+  const auto was_sent = [&](const std::string& pattern) { return from.tail.contains(pattern); };
   from.has_watched = from.has_watched || std::ranges::any_of(watch, was_sent);
   const bool is_cut =
     (cut_.watchers && from.has_watched) || std::ranges::any_of(cut_.patterns, was_sent);

@@ -15,7 +15,8 @@ CANCEL = struct.pack(">I", 8)
 
 
 def header_block(fields):
-    return b"".join(bytes([0, len(name), *name.encode(), len(value), *value.encode()]) for name, value in fields.items())
+    return b"".join(bytes([0, len(name), *name.encode(), len(value), *value.encode()])
+                    for name, value in fields.items())
 
 
 class Tolerance(TlsCase):

@@ -59,11 +59,11 @@ consteval bool is_inspectable() {
   } else if constexpr (std::ranges::range<T>
                        && !caf::detail::is_inspectable<caf::serializer, T>::value) {
     return is_inspectable<std::ranges::range_value_t<T>>();
-  } else if constexpr (requires(caf::serializer& sink, T& value) { sink.apply(value); }) {
-    return true;
   } else {
-    [[maybe_unused]] const auto instantiated = &report_missing_fields<T>;
-    return false;
+    constexpr bool can_apply = requires(caf::serializer& sink, T& value) { sink.apply(value); };
+    if constexpr (!can_apply)
+      static_cast<void>(&report_missing_fields<T>);
+    return can_apply;
   }
 }
 

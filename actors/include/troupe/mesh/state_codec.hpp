@@ -85,6 +85,7 @@ public:
   template <class T>
   void write(const T& value, const unknown_fields& kept = {}) {
     if constexpr (stored_as_integer<T>) {
+      // NOLINTNEXTLINE(bugprone-signed-char-misuse): the sign is stored.
       const auto bits = static_cast<std::uint64_t>(value);
       const bool is_negative = std::is_signed_v<integer_of<T>> && (bits >> 63) != 0;
       write_head(is_negative ? cbor_type::negative : cbor_type::natural,

@@ -73,8 +73,7 @@ inline edited_transport& edit_frames(
 /// Turns the errors of requests that have reached an actor into another kind of frame.
 inline void replace_errors(meshes::router_config& config, meshes::frame::Kind kind) {
   edit_frames(config, [kind](meshes::frame& sent) {
-    if (sent.kind() == meshes::frame::ERROR
-        && sent.payload().find("resolve the name") == std::string::npos) {
+    if (sent.kind() == meshes::frame::ERROR && !sent.payload().contains("resolve the name")) {
       sent.set_kind(kind);
       sent.clear_payload();
     }
