@@ -275,9 +275,13 @@ TEST_F(members, leader_change_is_observed) {
     return;
   const auto target = before.members[before.members[0].id == before.leader ? 1 : 0].id;
   call_when_healthy(kv::move_leader{target});
-  for (auto status = before; status.leader != target;)
+  auto status = before;
+  while (status.leader != target)
     status = observer.next(deadline).value();
-  EXPECT_GT(store.call(kv::get_cluster{}).term, before.term);
+  // etcd reports the term of the last entry that it has applied, which can follow the leader's ID.
+  while (status.term == before.term)
+    status = observer.next(deadline).value();
+  EXPECT_GT(status.term, before.term);
 }
 
 TEST_F(members, added_and_removed_member_is_observed) {
