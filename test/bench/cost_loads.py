@@ -7,7 +7,8 @@ from typing import Any, NamedTuple
 
 import measure  # noqa: F401  (adds test/support to the path)
 from auth_client import password_of, prefix
-from cost_past import LONG_TTL_SECONDS, USER, Group
+from cost_commands import OF_ETCDCTL, OF_TROUPECTL, commands
+from cost_past import LONG_TTL_SECONDS, SHARED_ROLE, USER, Group
 from cost_trial import QUIET_SECONDS, Trial
 from server_process import Server, ServerFailed, wait_until
 from store_steps import key_range
@@ -88,7 +89,8 @@ def draw_lease(trial: Trial, group: Group) -> int:
 
 def put(trial: Trial) -> None:
     group = trial.draw_group()
-    fields = {"value": bytes(trial.draw("bytes", [16, 1000, 30_000])), "prev_kv": trial.draw("prev_kv", [False, True])}
+    fields: Fields = {"value": bytes(trial.draw("bytes", [16, 1000, 30_000, 1_000_000]))}
+    fields["prev_kv"] = trial.draw("prev_kv", [False, True])
     if trial.draw("lease", [False, True]):
         fields["lease"] = draw_lease(trial, group)
     first, step = {"one": (0, 0), "old": (0, 1), "new": (group.keys, 1)}[trial.draw("keys", ["one", "old", "new"])]
@@ -232,6 +234,10 @@ def accounts(trial: Trial) -> None:
             ("UserGrantRole", {"user": "other-0", "role": USER}),
             ("UserRevokeRole", {"name": "other-0", "role": USER}),
         ]
+        steps["shared-grant"] = [
+            ("RoleGrantPermission", {"name": SHARED_ROLE, "perm": everyone}),
+            ("RoleRevokePermission", {"role": SHARED_ROLE, "key": everyone["key"], "range_end": everyone["range_end"]}),
+        ]
     calls = steps[trial.draw("of", list(steps))]
     with trial.measured():
         for method, fields in calls * 5:
@@ -291,7 +297,7 @@ def start(trial: Trial) -> None:
 
 def catch_up(trial: Trial) -> None:
     first = trial.server
-    new = Server(trial.command, first.directory / f"learner-{trial.rng.getrandbits(32)}", first.arguments)
+    new = Server(trial.program.server, first.directory / f"learner-{trial.rng.getrandbits(32)}", first.arguments)
     trial.callback(new.kill)
     new.name, new.initial_cluster = "learner", f"{first.name}={first.peer_url},learner={new.peer_url}"
     new.arguments.append("--initial-cluster-state=existing")
@@ -336,33 +342,47 @@ def follow_changes(trial: Trial) -> None:
             position = trial.send("Changes/Read", after=position).next
 
 
+def change_quotas(trial: Trial) -> None:
+    trial.server.wait_for_feature_level()
+    folder = trial.draw_group().prefix if trial.draw("in-group", [False, True]) else b"/empty/"
+    trial.caller = trial.root
+    with trial.measured():
+        for limit in (1 << 30, 1 << 31, 0) * 5:
+            trial.send("Keys/SetQuota", quota={"prefix": folder, "max_keys": limit})
+        trial.send("Keys/ListQuotas")
+
+
 class Load(NamedTuple):
     run: Callable[[Trial], None]
     weight: int
     in_etcd: bool = True
     grows: bool = False  # its work is proportional to the store, whatever the response is
     through_relay: bool = False
+    has_json: bool = False  # its unary calls may go through the JSON gateway
     clears_past: bool = False  # may delete the past's keys or history
 
 
 LOADS = {
-    "range": Load(read, 12),
-    "pages": Load(pages, 1),
-    "put": Load(put, 5),
-    "compare": Load(compare, 2),
+    "range": Load(read, 12, has_json=True),
+    "pages": Load(pages, 1, has_json=True),
+    "put": Load(put, 5, has_json=True),
+    "compare": Load(compare, 2, has_json=True),
     "delete": Load(delete, 1, grows=True, clears_past=True),
     "queue": Load(queue, 1),
     "watch": Load(watch, 6),
-    "lease": Load(use_lease, 6),
+    "lease": Load(use_lease, 6, has_json=True),
     "expiry": Load(expire, 1),
     "lock": Load(lock, 1, clears_past=True),
-    "accounts": Load(accounts, 2),
+    "accounts": Load(accounts, 4, has_json=True),
     "status": Load(repeat("Maintenance/Status", "Maintenance/Alarm", "Cluster/MemberList"), 1),
     "scrape": Load(scrape, 1),
     "maintenance": Load(maintain, 1, grows=True, clears_past=True),
     "compaction": Load(compact, 2, grows=True, clears_past=True),
     "start": Load(start, 1),
     "catch-up": Load(catch_up, 1, grows=True),
+    "command": Load(commands(OF_ETCDCTL), 5, grows=True),
+    "own-command": Load(commands(OF_TROUPECTL), 3, in_etcd=False, grows=True),
+    "quota": Load(change_quotas, 1, in_etcd=False),
     "browse": Load(browse, 1, in_etcd=False),
     "changes": Load(follow_changes, 1, in_etcd=False),
     "diagnostics": Load(repeat("Diagnostics/Status", "Diagnostics/Load"), 1, in_etcd=False),

@@ -18,8 +18,11 @@ MAX_PUTS = 60_000
 MAX_BYTES = 40 * measure.MIB
 MAX_LEASES = 2000
 MAX_USERS = 300  # etcd's time for a change grows with the number of users
+MAX_SHARED_RANGES = 100
+MAX_QUOTAS = 2000
 LONG_TTL_SECONDS = 36_000
 USER = "user"
+SHARED_ROLE = "shared"
 
 
 def log_uniform(rng: random.Random, low: float, high: float) -> int:
@@ -43,7 +46,7 @@ class Group:
     @classmethod
     def draw(cls, rng: random.Random, number: int, share: float) -> Group:
         """`share`: the part of MAX_PUTS and MAX_BYTES that the group may use."""
-        padding, value_bytes = rng.choice([0, 0, 0, 200, 4000]), rng.choice([0, 16, 256, 256, 1000, 4096, 30_000])
+        padding, value_bytes = rng.choice([0, 0, 0, 200, 4000]), rng.choice([0, 16, 256, 256, 1000, 4096, 30_000, 100_000])
         most = min(MAX_PUTS, MAX_BYTES // (32 + padding + value_bytes)) * share
         puts = log_uniform(rng, most / 8, most)
         versions = rng.choice([1, 1, log_uniform(rng, 1, puts), min(puts, 10)])
@@ -96,27 +99,32 @@ class Group:
 @dataclasses.dataclass(frozen=True)
 class Past:
     groups: tuple[Group, ...]
-    users: int  # 0: auth is off
-    roles: int  # of the user who calls
-    compacted_percent: int  # of the revisions
-    last_step: str  # none, restart (which also flushes) or defragment
+    users: int = 0  # 0: auth is off
+    roles: int = 0  # of the user who calls
+    shared_ranges: int = 0  # of the role that all users hold
+    quotas: int = 0  # on Troupe only
+    compacted_percent: int = 0  # of the revisions
+    last_step: str = "none"  # none, restart (which also flushes) or defragment
 
     @classmethod
     def draw(cls, rng: random.Random) -> Past:
         count = rng.choice([1, 1, 2, 3])
         groups = tuple(Group.draw(rng, number, 1 / count) for number in range(count))
-        users = rng.choice([0, 0, 1, 1, log_uniform(rng, 10, MAX_USERS)])
+        users = rng.choice([0, 0, 1, log_uniform(rng, 10, MAX_USERS), MAX_USERS])
         last_step = rng.choice(["none", "none", "restart", "restart", "defragment"])
-        return cls(groups, users, rng.choice([1, users]), rng.choice([0, 0, 0, 50, 100]), last_step)
+        ranges, quotas = rng.choice([1, MAX_SHARED_RANGES]), rng.choice([0, 0, 0, log_uniform(rng, 1, MAX_QUOTAS)])
+        return cls(groups, users, rng.choice([1, users]), ranges, quotas, rng.choice([0, 0, 0, 50, 100]), last_step)
 
     def shrunk(self, factor: float) -> Past:
         groups = tuple(group.shrunk(factor) for group in self.groups)
-        users, roles = (math.ceil(count / factor) for count in (self.users, self.roles))
-        return dataclasses.replace(self, groups=groups, users=users, roles=roles)
+        counts = (math.ceil(count / factor) for count in (self.users, self.roles, self.shared_ranges, self.quotas))
+        users, roles, ranges, quotas = counts
+        return dataclasses.replace(self, groups=groups, users=users, roles=roles, shared_ranges=ranges, quotas=quotas)
 
     def __str__(self) -> str:
         parts = [f"group {group.number}: {group}" for group in self.groups]
-        parts += [f"{self.users} users, the caller has {self.roles} roles"] * (self.users > 0)
+        users = f"{self.users} users share {self.shared_ranges} ranges, the caller has {self.roles} roles"
+        parts += [users] * (self.users > 0) + [f"{self.quotas} quotas"] * (self.quotas > 0)
         parts += [f"{self.compacted_percent} % compacted"] * (self.compacted_percent > 0)
         return "; ".join(parts + [self.last_step] * (self.last_step != "none"))
 
@@ -166,16 +174,27 @@ def write_group(group: Group, server: Server, caller: Caller, load: str) -> None
 
 
 def add_users(past: Past, caller: Caller) -> None:
-    """Each user has a role of its own. USER may also read and write every key under "/"."""
+    """Each user has a role of its own, and SHARED_ROLE. USER may also read and write every key under "/"."""
     caller.call("Auth/UserAdd", name=USER, password=password_of(USER))
     names = [f"other-{number}" for number in range(past.users)]
-    call_all(caller, "Auth/RoleAdd", ({"name": name} for name in [USER, *names]))
+    call_all(caller, "Auth/RoleAdd", ({"name": name} for name in [USER, SHARED_ROLE, *names]))
     grants = [{"name": name, "perm": prefix("READ", f"{name}/".encode())} for name in names]
     call_all(caller, "Auth/RoleGrantPermission", [*grants, {"name": USER, "perm": prefix("READWRITE", b"/")}])
     call_all(caller, "Auth/UserAdd", ({"name": name, "options": {"no_password": True}} for name in names))
     holders = [(USER, USER), *((name, name) for name in names), *((USER, name) for name in names[: past.roles - 1])]
+    holders += [(name, SHARED_ROLE) for name in [USER, *names]]
     call_all(caller, "Auth/UserGrantRole", ({"user": user, "role": role} for user, role in holders))
+    ranges = (prefix("READ", b"shared-%d/" % number) for number in range(past.shared_ranges))
+    call_all(caller, "Auth/RoleGrantPermission", ({"name": SHARED_ROLE, "perm": each} for each in ranges))
     caller.enable_auth()
+
+
+def add_quotas(past: Past, server: Server, caller: Caller) -> None:
+    """The first quota covers each group. None is ever reached."""
+    if past.quotas and not caller.status("Keys/ListQuotas").startswith("UNIMPLEMENTED"):
+        server.wait_for_feature_level()
+        prefixes = [b"/*/", *(b"/tenant-%d/" % number for number in range(1, past.quotas))]
+        call_all(caller, "Keys/SetQuota", ({"quota": {"prefix": each, "max_bytes": 1 << 40}} for each in prefixes))
 
 
 def build(past: Past, server: Server, load: str) -> int:
@@ -188,6 +207,7 @@ def build(past: Past, server: Server, load: str) -> int:
             compact_to(server, caller, oldest)
         if past.last_step == "defragment":
             caller.call("Maintenance/Defragment")
+        add_quotas(past, server, caller)
         if past.users:
             add_users(past, caller)
     if past.last_step == "restart":

@@ -9,11 +9,12 @@ import measure
 from auth_client import CHEAP_HASHES
 from cost_loads import LOADS
 from cost_past import Past, build
-from cost_trial import Cost, Trial
+from cost_trial import Cost, Program, Trial
 from matrix_run import cluster
 
 LOADS_PER_SEED = 16
 GROWTH = 10
+CLIFF_RATIO = 1.5
 
 # Added to both sides of a ratio, so that noise in small figures does not rank high.
 FLOORS = {"cpu_seconds": 0.005, "written_bytes": measure.MIB / 2, "peak_rss_bytes": 16 * measure.MIB}
@@ -21,8 +22,8 @@ FLAGS = (CHEAP_HASHES, "--strict-reconfig-check=false")
 
 
 class Programs(NamedTuple):
-    server: str
-    etcd: str
+    troupe: Program
+    etcd: Program
     load: str
     directory: str | None
 
@@ -44,20 +45,22 @@ class Result(NamedTuple):
         return float((getattr(self.troupe, figure) + FLOORS[figure]) / (getattr(self.etcd, figure) + FLOORS[figure]))
 
     def growth(self) -> float:
-        """Returns by which factor the CPU time has grown more than the responses."""
-        if LOADS[self.name].grows:
-            return 0
+        """Returns by which factor the CPU time has grown more than the responses, or than the store if it must."""
         floor = FLOORS["cpu_seconds"]
-        responses = max(1, (self.troupe.response_bytes + 1000) / (self.small.response_bytes + 1000))
+        work = GROWTH if LOADS[self.name].grows else 1
+        responses = max(work, (self.troupe.response_bytes + 1000) / (self.small.response_bytes + 1000))
         return (self.troupe.cpu_seconds + floor) / (self.small.cpu_seconds + floor) / responses
 
 
-def run_loads(command: str, programs: Programs, past: Past, loads: Iterable[tuple[str, str]]) -> Iterator[Trial]:
+def run_loads(program: Program, programs: Programs, past: Past, loads: Iterable[tuple[str, str]]) -> Iterator[Trial]:
     """Builds the past on a new server, and yields each finished trial. A load is a seed and a name."""
-    with cluster(command, 1, programs.directory, FLAGS) as (server,):
+    with cluster(shlex.join(program.server), 1, programs.directory, FLAGS) as (server,):
         oldest = build(past, server, programs.load)
         for seed, name in loads:
-            with Trial(name, seed, past, shlex.split(command), server, oldest) as trial:
+            with Trial(name, seed, past, program, server, oldest) as trial:
+                if trial.draw("cold", [False, False, False, True]):
+                    trial.restart()
+                trial.uses_json = LOADS[name].has_json and trial.draw("json", [False] * 5 + [True])
                 if LOADS[name].through_relay:
                     trial.use_relay()
                 LOADS[name].run(trial)
@@ -75,11 +78,11 @@ def run_seed(seed: int, programs: Programs, only: tuple[str, ...] = (), shrink: 
     if not loads:
         return []
 
-    def costs(command: str, of: Past, chosen: dict[str, str]) -> dict[str, Cost]:
-        trials = run_loads(command, programs, of, chosen.items())
+    def costs(program: Program, of: Past, chosen: dict[str, str]) -> dict[str, Cost]:
+        trials = run_loads(program, programs, of, chosen.items())
         return dict(zip(chosen, [trial.cost() for trial in trials], strict=True))
 
-    troupe, small = (costs(programs.server, each, loads) for each in (past, past.shrunk(GROWTH)))
+    troupe, small = (costs(programs.troupe, each, loads) for each in (past, past.shrunk(GROWTH)))
     shared = {key: name for key, name in loads.items() if LOADS[name].in_etcd}
     etcd = costs(programs.etcd, past, shared) if shared else {}
     return [Result(seed, name, str(past), troupe[key], small[key], etcd.get(key)) for key, name in loads.items()]

@@ -1,7 +1,9 @@
-"""The parts of cost_judge. Usage: cost_test.py TROUPE TROUPE_BENCH"""
+"""The parts of cost_judge. Usage: cost_test.py TROUPE TROUPE_BENCH TROUPECTL"""
 
 import os
 import random
+import re
+import subprocess
 import sys
 import unittest
 from unittest import mock
@@ -11,9 +13,9 @@ from auth_client import API
 from cost_loads import LOADS
 from cost_past import Past
 from cost_search import Programs, Result, run_loads
-from cost_trial import Cost, Trial
+from cost_trial import Cost, Program, Trial
 
-TROUPE, BENCH = (os.path.abspath(sys.argv.pop(1)) for _ in range(2))
+TROUPE, BENCH, CTL = (os.path.abspath(sys.argv.pop(1)) for _ in range(3))
 
 # Their work does not depend on the store, or only a relay calls them.
 UNMEASURED = {
@@ -21,8 +23,13 @@ UNMEASURED = {
     *(f"Maintenance/{each}" for each in ("Downgrade", "MoveLeader")),
     *(f"Auth/Auth{each}" for each in ("Disable", "Enable")),
     *(name for name in API.methods if name.split("/")[0] in ("Health", "Members", "Relay", "ServerReflection")),
-    *(f"Keys/{each}" for each in ("Authors", "Decode", "ListQuotas", "SetQuota")),
+    *(f"Keys/{each}" for each in ("Authors", "Decode")),
 }
+# They run until they are stopped, need other members or programs, or make one call that another load measures.
+UNMEASURED_COMMANDS = (
+    "watch", "make-mirror", "elect", "check ", "backup ", "migrate", "salvage", "statefulset ", "downgrade ", "member ",
+    "move-leader", "compaction", "auth ", "user passwd", "completion", "help", "options", "version",
+)
 
 
 def result(troupe, small, etcd, name="range"):
@@ -48,7 +55,7 @@ class Ranking(unittest.TestCase):
 
 
 class Loads(unittest.TestCase):
-    def test_succeed_and_call_every_rpc(self):
+    def test_succeed_and_cover_every_rpc_and_command(self):
         past = next(each for seed in range(100) if (each := Past.draw(random.Random(seed))).users).shrunk(100)
         untried = {}
 
@@ -65,13 +72,18 @@ class Loads(unittest.TestCase):
                 while any(untried.values()):
                     yield f"{name}/{untried}", name
 
-        called, draw_at_random = set(), Trial.draw
+        called, commands, draw_at_random = set(), set(), Trial.draw
+        troupe = Program.troupe(TROUPE, CTL)
         with mock.patch.object(Trial, "draw", draw):
-            for trial in run_loads(TROUPE, Programs(TROUPE, "", BENCH, None), past, loads()):
+            for trial in run_loads(troupe, Programs(troupe, troupe, BENCH, None), past, loads()):
                 called |= trial.methods
+                commands |= trial.commands
                 self.assertEqual(trial.cost().errors, (), trial.cost().load)
                 self.assertGreater(trial.cost().cpu_seconds, 0, trial.cost().load)
         self.assertEqual(set(API.methods) - called, UNMEASURED)
+        listed = re.findall(r"(?m)^  ([a-z][a-z -]+)\t", subprocess.check_output([CTL, "--help"], text=True))
+        self.assertIn("lease grant", listed)
+        self.assertEqual({each for each in listed if not each.startswith(UNMEASURED_COMMANDS)} - commands, set())
 
 
 if __name__ == "__main__":
