@@ -3,8 +3,6 @@
 #include "actors/read/queries.hpp"
 #include "storage/requests/change_log.hpp"
 
-#include <vector>
-
 namespace troupe::read {
 
 namespace {
@@ -21,9 +19,8 @@ rpc_answer answer_from_pinned(const read_context& context, const read_call& call
   if (const auto denial = users->check_key_caller(sender); denial != errc::none)
     return deny_read(call, denial);
   const auto& granted = users->permissions_of(sender);
-  const auth::range_set all_keys{std::vector<mvcc::key_range>(1)};
-  auto response = query(*state, granted.unrestricted ? all_keys : granted.readable,
-                        users->check_root(sender) == errc::none, request);
+  auto response =
+    query(*state, *granted.readable_keys(), users->check_root(sender) == errc::none, request);
   if (!response)
     return deny_read(call, errc::permission_denied);
   context.fill(*response->mutable_header());

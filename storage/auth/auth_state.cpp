@@ -14,7 +14,21 @@ std::string holder_prefix(const std::string& role) {
   return std::to_string(role.size()) + ':' + role;
 }
 
+range_union::shared_set ranges_with(authpb::Permission::Type wanted,
+                                    const std::vector<grant>& grants) {
+  std::vector<mvcc::key_range> ranges;
+  for (const auto& [type, key, range_end] : grants)
+    if (type == wanted || type == authpb::Permission::READWRITE)
+      ranges.push_back(mvcc::key_range::of(key, range_end));
+  return std::make_shared<const range_set>(std::move(ranges));
+}
+
 } // namespace
+
+range_union::shared_set permissions::readable_keys() const {
+  return unrestricted ? std::make_shared<range_set>(std::vector<mvcc::key_range>(1))
+                      : readable.as_set();
+}
 
 errc auth_state::check_identity(const caller& sender) const {
   if (is_exempt(sender))
@@ -116,24 +130,17 @@ bool auth_state::is_superseded(std::string_view name, std::uint64_t issued) cons
 
 std::shared_ptr<const permissions>
 auth_state::grants_of(const std::vector<std::string>& held) const {
-  using authpb::Permission;
-  std::vector<mvcc::key_range> readable;
-  std::vector<mvcc::key_range> writable;
-  for (const auto& name : held) {
-    const auto* grants = find_role(name);
-    if (grants == nullptr)
-      continue;
-    for (const auto& [type, key, range_end] : *grants) {
-      if (type == Permission::READ || type == Permission::READWRITE)
-        readable.push_back(mvcc::key_range::of(key, range_end));
-      if (type == Permission::WRITE || type == Permission::READWRITE)
-        writable.push_back(mvcc::key_range::of(key, range_end));
+  std::vector<range_union::shared_set> readable;
+  std::vector<range_union::shared_set> writable;
+  for (const auto& name : held)
+    if (const auto* ranges = role_ranges_.find(name)) {
+      readable.push_back(ranges->first);
+      writable.push_back(ranges->second);
     }
-  }
   return std::make_shared<const permissions>(
     permissions{.unrestricted = std::ranges::binary_search(held, root_role),
-                .readable = range_set{std::move(readable)},
-                .writable = range_set{std::move(writable)}});
+                .readable = range_union{readable},
+                .writable = range_union{writable}});
 }
 
 void auth_state::set_user(const std::string& name, user value) {
@@ -159,6 +166,8 @@ void auth_state::erase_user(const std::string& name) {
 }
 
 void auth_state::set_role(const std::string& name, std::vector<grant> grants) {
+  role_ranges_.set(name, {ranges_with(authpb::Permission::READ, grants),
+                          ranges_with(authpb::Permission::WRITE, grants)});
   roles.set(name, std::make_shared<const std::vector<grant>>(std::move(grants)));
   last_set_.reset();
   for (const auto& holder : holders_of(name))
@@ -167,6 +176,7 @@ void auth_state::set_role(const std::string& name, std::vector<grant> grants) {
 
 void auth_state::erase_role(const std::string& name) {
   roles.erase(name);
+  role_ranges_.erase(name);
   last_set_.reset();
 }
 

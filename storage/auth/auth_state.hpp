@@ -2,13 +2,14 @@
 
 #include "messages/auth.hpp"
 #include "messages/errc.hpp"
-#include "storage/auth/range_set.hpp"
+#include "storage/auth/range_union.hpp"
 #include "storage/auth/shared_map.hpp"
 
 #include <cstdint>
 #include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <variant>
 #include <vector>
 
@@ -25,8 +26,10 @@ enum class access : std::uint8_t { read, write };
 struct permissions {
   /// Root, a trusted caller, or any caller while auth is off.
   bool unrestricted = false;
-  range_set readable;
-  range_set writable;
+  range_union readable;
+  range_union writable;
+
+  range_union::shared_set readable_keys() const;
 
   bool allow(access wanted, const mvcc::key_range& range) const {
     return unrestricted || (wanted == access::read ? readable : writable).covers(range);
@@ -127,6 +130,8 @@ private:
 
   std::shared_ptr<const permissions> grants_of(const std::vector<std::string>& held) const;
 
+  /// The readable and the writable ranges of each role.
+  shared_map<std::pair<range_union::shared_set, range_union::shared_set>> role_ranges_;
   /// Has one key for each role of each user.
   shared_map<std::monostate> holders_;
   /// The last user that was set since a role changed. The next one may share its permissions.

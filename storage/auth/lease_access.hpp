@@ -5,7 +5,6 @@
 #include "storage/engine/engine.hpp"
 #include "storage/mvcc/lease_key.hpp"
 
-#include <optional>
 #include <string>
 #include <string_view>
 
@@ -23,13 +22,13 @@ bool allows_lease(const permissions& granted, access wanted, const View& view, l
   auto from = mvcc::attachment_key(lease, std::string(1, '\0')); // no key is empty
   while (const auto position = view.seek(storage::family::lease, from, end)) {
     const std::string key{mvcc::attached_key(*position)};
-    const auto rest = ranges.overlapping({key, std::nullopt});
-    if (!rest.empty() && rest.front().begin <= key) {
-      from = rest.front().end ? mvcc::attachment_key(lease, *rest.front().end) : end;
+    const auto* next = ranges.first_from(key);
+    if (next != nullptr && next->begin <= key) {
+      from = next->end ? mvcc::attachment_key(lease, *next->end) : end;
       continue;
     }
     // The position is not granted, but may be that of a deleted key.
-    from = rest.empty() ? end : mvcc::attachment_key(lease, rest.front().begin);
+    from = next == nullptr ? end : mvcc::attachment_key(lease, next->begin);
     bool has_key = false;
     view.visit(storage::family::lease, *position, from, [&](std::string_view, std::string_view) {
       has_key = true;

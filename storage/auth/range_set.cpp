@@ -1,7 +1,6 @@
 #include "storage/auth/range_set.hpp"
 
 #include <algorithm>
-#include <iterator>
 #include <utility>
 
 namespace troupe::auth {
@@ -21,11 +20,14 @@ range_set::range_set(std::vector<mvcc::key_range> ranges) {
 }
 
 const mvcc::key_range* range_set::find(std::string_view key) const {
-  const auto after = std::ranges::upper_bound(
-    ranges_, key, {}, [](const mvcc::key_range& range) { return std::string_view{range.begin}; });
-  if (after == ranges_.begin() || !std::prev(after)->contains(key))
-    return nullptr;
-  return &*std::prev(after);
+  const auto* found = first_from(key);
+  return found != nullptr && found->begin <= key ? found : nullptr;
+}
+
+const mvcc::key_range* range_set::first_from(std::string_view key) const {
+  const auto found = std::ranges::partition_point(
+    ranges_, [&](const auto& own) { return own.end && *own.end <= key; });
+  return found != ranges_.end() ? &*found : nullptr;
 }
 
 std::span<const mvcc::key_range> range_set::overlapping(const mvcc::key_range& range) const {

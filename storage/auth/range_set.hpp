@@ -24,6 +24,9 @@ public:
   /// Returns the range of the set that contains `key`, or null.
   const mvcc::key_range* find(std::string_view key) const;
 
+  /// The same, or else the next range.
+  const mvcc::key_range* first_from(std::string_view key) const;
+
   /// Returns the ranges of the set that share a key with `range`, ascending and not clipped.
   std::span<const mvcc::key_range> overlapping(const mvcc::key_range& range) const;
 

@@ -32,8 +32,8 @@ troupepb::ListQuotasResponse visible_part(const troupepb::ListQuotasResponse& re
   constexpr int max_advised_folders = 20;
   const auto is_visible = [&](const std::string& folder) {
     const auto range = mvcc::key_range::with_prefix(folder);
-    return granted.unrestricted || !granted.readable.overlapping(range).empty()
-           || !granted.writable.overlapping(range).empty();
+    return granted.unrestricted || granted.readable.overlaps(range)
+           || granted.writable.overlaps(range);
   };
   troupepb::ListQuotasResponse part;
   part.set_measuring(report.measuring());

@@ -86,6 +86,30 @@ TEST_F(auth_store_test, a_grant_updates_only_the_holders_and_they_share_the_resu
   EXPECT_EQ(state().find_user("palice"), before->find_user("palice"));
 }
 
+TEST_F(auth_store_test, holders_share_the_ranges_of_a_large_role) {
+  enable();
+  for (const auto* command :
+       {"user_add { name: 'bob' }", "role_add { name: 'bob' }",
+        "role_grant_permission { name: 'bob' perm { key: 'x10y' range_end: 'x11' } }",
+        "user_grant_role { user: 'bob' role: 'bob' }",
+        "user_grant_role { user: 'bob' role: 'app' }"})
+    ASSERT_EQ(apply(command), errc::none) << command;
+  for (int number = 10; number < 50; ++number) {
+    const auto key = "x" + std::to_string(number);
+    apply("role_grant_permission { name: 'app' perm { key: '" + key + "' range_end: '" + key
+          + "y' } }");
+  }
+  const auto& alice = *state().find_user("alice")->granted;
+  const auto& bob = *state().find_user("bob")->granted;
+  EXPECT_EQ(bob.readable.first_from("x20"), alice.readable.first_from("x20"));
+  const mvcc::key_range across_roles{"x10", "x11y"};
+  EXPECT_TRUE(bob.allow(access::read, across_roles));
+  EXPECT_TRUE(bob.readable_keys()->covers(across_roles));
+  EXPECT_FALSE(bob.allow(access::read, mvcc::key_range{"x10", "x11z"}));
+  EXPECT_FALSE(alice.allow(access::read, across_roles));
+  EXPECT_FALSE(bob.allow(access::write, "x20"));
+}
+
 TEST_F(auth_store_test, a_grant_replaces_all_for_its_range_from_feature_level_9) {
   enable();
   const auto grant = [&](const std::string& permission) {
