@@ -149,10 +149,11 @@ void apply_core::on(store_result result, apply_output& out) {
     members_ = std::move(*result.members);
   if (result.auth)
     auth_ = result.auth->state;
-  if (result.quotas)
-    quotas_.on(*result.quotas);
-  for (const auto& [folder, verdict] : result.verdicts)
-    quotas_.on_verdict(folder, verdict);
+  for (const auto& change : result.quota_changes)
+    if (const auto* quota = std::get_if<troupepb::Quota>(&change))
+      quotas_.on_quota(*quota);
+    else
+      quotas_.on_verdict(std::get<1>(change).first, std::get<1>(change).second);
   quotas_.on(result.events, store_.floor);
   if (result.pinned)
     out.quota_scan = quotas_.start_scan(std::move(result.pinned));
@@ -257,6 +258,7 @@ void apply_core::check_quota(std::uint64_t size_bytes, apply_output& out) {
   if (!has_replayed_log())
     return;
   unmeasured_bytes_ = 0;
+  has_room_ = guard_.has_room(size_bytes) && !store_.progress.alarms.no_space;
   has_space_reserve_ = guard_.has_reserve(size_bytes);
   const auto propose = [&](member_id member, bool full) {
     record::QuotaAlarm quota;
@@ -290,7 +292,8 @@ void apply_core::on_tick(time_point now, apply_output& out) {
   // An idle, fully flushed store is left asleep.
   const bool may_have_flushed =
     store_.progress.flushed != applied_entry() && now >= next_flush_poll_;
-  poll_due_ = may_have_flushed || size_may_have_changed()
+  poll_due_ = may_have_flushed
+              || (size_may_have_changed() && (!has_room_ || now >= next_flush_poll_))
               || (compaction_.needs_history() && has_replayed_log());
   if (poll_due_)
     next_flush_poll_ = now + flush_poll_interval;

@@ -236,6 +236,8 @@ private:
   std::chrono::nanoseconds busy_{0};
   /// A tick wants fresh data from the store. Ticks during a batch collapse into this flag.
   bool poll_due_ = false;
+  /// The store was well below its quota when it was last measured, so ticks need not measure it.
+  bool has_room_ = false;
   time_point next_flush_poll_;
   /// In quarantine: the last committed entry.
   std::optional<entry_id> skipped_;

@@ -15,7 +15,7 @@ using troupepb::QuotaUsage;
 
 constexpr int max_verdicts_per_entry = 256;
 constexpr std::size_t max_reported_folders = 10'000;
-constexpr std::size_t max_cheap_report_folders = 1'000;
+constexpr std::size_t max_cheap_report_rows = 500;
 
 std::int64_t percent_of(const quota::folder_usage& usage, const troupepb::Quota& limits) {
   const auto share = [](std::int64_t used, std::int64_t limit) {
@@ -35,51 +35,61 @@ quota::folder_usage usage_of(const mvcc::event& change) {
 } // namespace
 
 void quota_guard::on(const quota::quota_state& applied) {
-  for (auto& [name, each] : folders_)
-    each.applied = {};
-  change_quotas(*std::exchange(table_, applied.table));
+  for (const auto& each : applied.quotas)
+    on_quota(each);
   for (const auto& [name, verdict] : applied.verdicts)
     on_verdict(name, verdict);
-  next_proposal_ = next_report_ = time_point::min();
-  has_news_ = true;
 }
 
 void quota_guard::on_verdict(const std::string& name, const quota::verdict& verdict) {
-  auto& entry = *track(name, table_->quota_of(name), true);
+  auto& entry = *track(name, table_.quota_of(name), true);
   entry.second.applied = verdict;
   if (verdict.margin_end_bytes != 0)
     entry.second.margin_end_bytes = 0;
   judge(entry);
   next_proposal_ = time_point::min();
-  if (folders_.size() <= max_cheap_report_folders)
-    next_report_ = time_point::min();
-  has_news_ = true;
+  report_soon();
 }
 
-void quota_guard::change_quotas(const quota::quota_table& before) {
-  folder_counts_.clear();
-  for (auto it = folders_.begin(); it != folders_.end();) {
+void quota_guard::on_quota(const troupepb::Quota& changed) {
+  const auto& prefix = changed.prefix();
+  const auto head = quota::head_of(prefix);
+  std::vector<std::pair<folder_map::iterator, std::int64_t>> old_max_bytes;
+  const auto affected = folders_under(head);
+  for (auto it = affected.begin(); it != affected.end(); ++it) {
+    old_max_bytes.emplace_back(it, it->second.quota->max_bytes());
+    if (--folder_counts_[it->second.quota] == 0)
+      folder_counts_.erase(it->second.quota);
+  }
+  const bool is_new = !table_.quotas().contains(prefix);
+  table_.set(changed);
+  for (const auto& [it, max_bytes] : old_max_bytes) {
     auto& [name, each] = *it;
-    const auto* previous = std::exchange(each.quota, table_->quota_of(name));
+    each.quota = table_.quota_of(name);
     if (each.quota == nullptr) {
       to_propose_.erase(name);
-      it = folders_.erase(it);
+      folders_.erase(it);
       continue;
     }
     ++folder_counts_[each.quota];
-    if (each.quota->max_bytes() != previous->max_bytes())
+    if (each.quota->max_bytes() != max_bytes)
       each.margin_end_bytes = 0;
-    judge(*it++);
+    judge(*it);
   }
-  for (const auto& [prefix, added] : table_->quotas()) {
-    if (before.quotas().contains(prefix))
-      continue;
-    to_scan_.insert(quota::head_of(prefix));
+  if (is_new) {
+    to_scan_.insert(head);
     next_scan_is_first_ = true;
-    if (quota::head_of(prefix) == prefix)
-      track(prefix, &added);
+    if (head == prefix)
+      track(prefix, &table_.quotas().at(prefix));
   }
   recheck_overflows();
+  next_proposal_ = time_point::min();
+  report_soon();
+}
+
+void quota_guard::report_soon() {
+  next_report_ = earliest_report_;
+  has_news_ = true;
 }
 
 void quota_guard::recheck_overflows() {
@@ -103,10 +113,10 @@ auto quota_guard::track(std::string_view name, const troupepb::Quota* quota, boo
 }
 
 void quota_guard::on(std::span<const mvcc::event> events, std::int64_t floor) {
-  if (!table_->quotas().empty())
+  if (!table_.quotas().empty())
     for (const auto& change : events) {
       has_news_ = true;
-      for (const auto& [name, quota] : table_->folders_of(change.kv.key))
+      for (const auto& [name, quota] : table_.folders_of(change.kv.key))
         if (auto* entry = track(name, quota)) {
           const auto added = usage_of(change);
           entry->second.usage += added;
@@ -120,8 +130,7 @@ void quota_guard::on(std::span<const mvcc::event> events, std::int64_t floor) {
   for (auto& entry : folders_)
     judge(entry);
   recheck_overflows();
-  next_report_ = time_point::min();
-  has_news_ = true;
+  report_soon();
 }
 
 void quota_guard::judge(folder_map::value_type& entry) {
@@ -181,7 +190,7 @@ void quota_guard::on(const quota::scan_result& result) {
     take_figures(prefix, result);
   // New folders come last, so that they can take the places of those that are gone.
   for (const auto& [name, usage] : result.folders)
-    if (const auto* quota = table_->quota_of(name);
+    if (const auto* quota = table_.quota_of(name);
         quota != nullptr && usage.bytes > 0 && !folders_.contains(name))
       if (auto* entry = track(name, quota)) {
         entry->second.usage = usage;
@@ -192,8 +201,7 @@ void quota_guard::on(const quota::scan_result& result) {
   std::erase_if(rechecked_overflows_,
                 [this](const auto& prefix) { return !to_scan_.contains(quota::head_of(prefix)); });
   scan_is_first_ = false;
-  next_report_ = time_point::min();
-  has_news_ = true;
+  report_soon();
 }
 
 void quota_guard::take_figures(const std::string& prefix, const quota::scan_result& result) {
@@ -244,11 +252,15 @@ quota_guard::take_report(time_point now, std::int64_t revision) {
   if (now < next_report_ || !std::exchange(has_news_, false))
     return nullptr;
   next_report_ = now + std::chrono::seconds{1 + (folders_.size() / max_reported_folders)};
+  earliest_report_ = std::min(
+    next_report_, now
+                    + std::chrono::milliseconds{
+                      10 * ((folders_.size() + table_.quotas().size()) / max_cheap_report_rows)});
   const auto report = std::make_shared<troupepb::ListQuotasResponse>();
   report->set_measuring(is_measuring());
   report->set_revision(scanning_.empty() && to_scan_.empty() && to_propose_.empty() ? revision
                                                                                     : -1);
-  for (const auto& [prefix, each] : table_->quotas()) {
+  for (const auto& [prefix, each] : table_.quotas()) {
     *report->add_quotas() = each;
     if (overflows_.contains(prefix) || rechecked_overflows_.contains(prefix))
       report->add_overflowing_quotas(prefix);

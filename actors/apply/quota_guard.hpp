@@ -25,8 +25,9 @@ namespace troupe::apply {
 /// which it is scanned again if that could make a difference.
 class quota_guard {
 public:
-  /// Replaces all quotas and verdicts.
+  /// Takes the quotas and verdicts of the store. @pre it has none yet.
   void on(const quota::quota_state& applied);
+  void on_quota(const troupepb::Quota& changed);
   void on_verdict(const std::string& name, const quota::verdict& verdict);
 
   /// @param floor the compaction revision after the events.
@@ -44,8 +45,8 @@ public:
   /// the next one only after verdicts were applied, or after a second.
   std::optional<blob> take_proposal(time_point now);
 
-  /// Returns the figures if they are due: after a second, or more with very many folders, and at
-  /// once after a scan, a compaction, a new quota, or a verdict among few folders.
+  /// Returns the figures if they are due: after a second, or more with very many folders, and
+  /// sooner after a scan, a compaction, a quota or a verdict: at once if the folders are few.
   /// @param revision that of the last events.
   std::shared_ptr<const troupepb::ListQuotasResponse> take_report(time_point now,
                                                                   std::int64_t revision);
@@ -66,7 +67,7 @@ private:
 
   using folder_map = std::map<std::string, folder, std::less<>>;
 
-  void change_quotas(const quota::quota_table& before);
+  void report_soon();
   /// Returns null if the quota has too many folders, unless `is_required`.
   folder_map::value_type* track(std::string_view name, const troupepb::Quota* quota,
                                 bool is_required = false);
@@ -82,7 +83,7 @@ private:
     return scan_is_first_ || next_scan_is_first_;
   }
 
-  std::shared_ptr<const quota::quota_table> table_ = quota::quota_state{}.table;
+  quota::quota_table table_;
   folder_map folders_;
   /// For lookups only.
   std::map<const troupepb::Quota*, std::size_t> folder_counts_;
@@ -102,6 +103,8 @@ private:
   std::set<std::string> rechecked_overflows_;
   time_point next_proposal_ = time_point::min();
   time_point next_report_ = time_point::min();
+  /// Limits the reports to a small share of the applier's time.
+  time_point earliest_report_ = time_point::min();
   bool has_news_ = true;
 };
 

@@ -4,11 +4,12 @@
 #include "actors/runtime/log/slow_request_log.hpp"
 #include "actors/runtime/text/kubernetes_value.hpp"
 #include "storage/quota/quota_report.hpp"
+#include "storage/quota/quota_store.hpp"
 #include "storage/requests/list_query.hpp"
 #include "storage/requests/usage_query.hpp"
 
+#include <algorithm>
 #include <climits>
-#include <vector>
 
 namespace troupe::read {
 
@@ -20,11 +21,9 @@ rpc_answer answer_list(const read_context& context, const read_call& call,
   if (const auto denial = context.auth_state->check_key_caller(sender); denial != errc::none)
     return deny_read(call, denial);
   const auto& granted = context.auth_state->permissions_of(sender);
-  const auth::range_set all_keys{std::vector<mvcc::key_range>(1)};
   troupepb::ListResponse response;
   const auto start = context.meter.now();
-  const auto error =
-    list_keys(source, granted.unrestricted ? all_keys : granted.readable, request, response);
+  const auto error = list_keys(source, *granted.readable_keys(), request, response);
   if (const auto took = context.meter.since(start); took > context.slow) {
     etcdserverpb::RangeRequest logged;
     logged.set_key(request.prefix());
@@ -45,10 +44,8 @@ rpc_answer answer_usage(const read_context& context, const read_call& call,
   if (const auto denial = context.auth_state->check_key_caller(sender); denial != errc::none)
     return deny_read(call, denial);
   const auto& granted = context.auth_state->permissions_of(sender);
-  const auth::range_set all_keys{std::vector<mvcc::key_range>(1)};
-  auto response =
-    measure_usage(*context.engine.snapshot(), source.compacted(),
-                  granted.unrestricted ? all_keys : granted.readable, request, *context.scanned);
+  auto response = measure_usage(*context.engine.snapshot(), source.compacted(),
+                                *granted.readable_keys(), request, *context.scanned);
   if (const auto quotas = context.meter->quotas.get()) {
     *response.mutable_quotas() =
       quota::visible_part(*quotas, granted, max_usage_quotas + 1, request.prefix()).folders();
@@ -69,9 +66,18 @@ rpc_answer answer_list_quotas(const read_context& context, const read_call& call
   const auto& sender = caller_of(call.sender);
   if (const auto denial = context.auth_state->check_key_caller(sender); denial != errc::none)
     return deny_read(call, denial);
-  troupepb::ListQuotasResponse response;
-  if (const auto latest = context.meter->quotas.get())
-    response = quota::visible_part(*latest, context.auth_state->permissions_of(sender), INT_MAX);
+  const auto latest = context.meter->quotas.get();
+  auto report = latest ? *latest : troupepb::ListQuotasResponse{};
+  // With many quotas, the figures lag behind a change.
+  auto stored = quota::stored_quotas(context.engine.latest());
+  if (!std::ranges::equal(stored, report.quotas(), [](const auto& a, const auto& b) {
+        return a.prefix() == b.prefix() && quota::limits_of(&a) == quota::limits_of(&b);
+      })) {
+    report.mutable_quotas()->Swap(&stored);
+    report.set_measuring(true);
+    report.set_revision(-1);
+  }
+  auto response = quota::visible_part(report, context.auth_state->permissions_of(sender), INT_MAX);
   context.fill(*response.mutable_header());
   response.mutable_header()->set_revision(source.revision());
   return context.reply_within_limit(call.call, errc::none, response);

@@ -15,6 +15,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <variant>
 #include <vector>
 
 namespace troupe::v2 {
@@ -116,10 +117,8 @@ struct store_result {
   std::optional<members_applied> members;
   /// Set if users, roles or permissions changed, or simple tokens were issued.
   std::optional<auth_update> auth;
-  /// Set if the batch changed a quota.
-  std::shared_ptr<const quota::quota_state> quotas;
-  /// Otherwise, the folders whose verdict it changed.
-  std::vector<std::pair<std::string, quota::verdict>> verdicts;
+  /// The quotas that the batch set, and the folders whose verdict it changed, in order.
+  std::vector<std::variant<troupepb::Quota, std::pair<std::string, quota::verdict>>> quota_changes;
   /// The state after the batch, if it asked for that.
   std::shared_ptr<const mvcc::pinned> pinned;
   /// Samples of the history, if the batch asked for them.

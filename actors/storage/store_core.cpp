@@ -482,22 +482,22 @@ rpc_answer store_core::apply_quota(const command& what, store_result& out) {
                                   each.margin_end_bytes()};
       const auto before = quotas_.apply(each.folder(), wanted);
       if (before)
-        out.verdicts.emplace_back(each.folder(), wanted);
+        out.quota_changes.emplace_back(std::pair{each.folder(), wanted});
       if (before && before->state != wanted.state)
         log_verdict(each.folder(), wanted.state);
     }
   } else {
     const auto request = parse<troupepb::SetQuotaRequest>(what);
     const auto& wanted = request.quota();
-    if (const auto problem = quotas_.apply(wanted); !problem.empty())
-      return refuse_with({}, errc::invalid_quota, "troupe: " + problem);
+    const auto opened = quotas_.apply(wanted);
+    if (!opened)
+      return refuse_with({}, errc::invalid_quota, "troupe: " + opened.error());
+    for (const auto& folder : *opened)
+      out.quota_changes.emplace_back(std::pair{folder, quota::verdict{}});
+    out.quota_changes.emplace_back(wanted);
     log::info("changed the quota of a prefix", {{"prefix", wanted.prefix()},
                                                 {"max-bytes", wanted.max_bytes()},
                                                 {"max-keys", wanted.max_keys()}});
-  }
-  if (what.kind == command_kind::set_quota || out.quotas) {
-    out.quotas = std::make_shared<quota::quota_state>(quotas_.state());
-    out.verdicts.clear();
   }
   troupepb::SetQuotaResponse response;
   response.mutable_header()->set_revision(store_.revision());

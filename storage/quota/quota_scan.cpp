@@ -6,9 +6,9 @@
 
 namespace troupe::quota {
 
-quota_scan::quota_scan(std::shared_ptr<const mvcc::pinned> state,
-                       std::shared_ptr<const quota_table> table, std::vector<std::string> prefixes)
-    : state_{std::move(state)}, table_{std::move(table)}, prefixes_{std::move(prefixes)},
+quota_scan::quota_scan(std::shared_ptr<const mvcc::pinned> state, const quota_table& table,
+                       std::vector<std::string> prefixes)
+    : state_{std::move(state)}, table_{table.part_for(prefixes)}, prefixes_{std::move(prefixes)},
       versions_{state_->state().compacted}, result_{state_->state().compacted} {}
 
 std::optional<scan_result> quota_scan::step(std::size_t max_versions) {
@@ -45,7 +45,7 @@ void quota_scan::add(std::string_view key, const read::key_usage& version) {
                            static_cast<std::int64_t>(version.live.bytes) + history_bytes,
                            history_bytes};
   auto& folders = result_.folders;
-  for (const auto& [folder, quota] : table_->folders_of(key)) {
+  for (const auto& [folder, quota] : table_.folders_of(key)) {
     // A shorter folder has keys that the scan does not read.
     if (folder.size() < prefixes_.back().size())
       continue;

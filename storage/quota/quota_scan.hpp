@@ -48,7 +48,7 @@ struct scan_result {
 class quota_scan {
 public:
   /// @pre no prefix starts with another.
-  quota_scan(std::shared_ptr<const mvcc::pinned> state, std::shared_ptr<const quota_table> table,
+  quota_scan(std::shared_ptr<const mvcc::pinned> state, const quota_table& table,
              std::vector<std::string> prefixes);
 
   /// Has the folder measured, however many others there are. Call it in ascending order.
@@ -63,7 +63,7 @@ private:
   void add(std::string_view key, const read::key_usage& version);
 
   std::shared_ptr<const mvcc::pinned> state_;
-  std::shared_ptr<const quota_table> table_;
+  quota_table table_;
   /// The last one is being read.
   std::vector<std::string> prefixes_;
   /// Where a slice has ended within it.

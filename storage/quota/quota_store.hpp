@@ -5,22 +5,26 @@
 #include "storage/quota/verdict.hpp"
 #include "storage/requests/state_view.hpp"
 
+#include <expected>
 #include <map>
-#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace troupe::quota {
 
 /// Starts the keys of quotas in the `auth` family, which backups and the change feed carry.
 inline constexpr std::string_view record_prefix = "quota/";
 
+using quota_list = google::protobuf::RepeatedPtrField<troupepb::Quota>;
+
+/// Returns the stored quotas, in the order of their prefixes.
+quota_list stored_quotas(const storage::read_view& view);
+
 /// The quotas and verdicts as of one log entry.
 struct quota_state {
-  /// Never null. The same pointer while the quotas do not change.
-  std::shared_ptr<const quota_table> table =
-    std::make_shared<quota_table>(quota_table::quota_map{});
+  quota_list quotas;
   /// The folders that are not open.
   std::map<std::string, applied_verdict, std::less<>> verdicts = {};
 };
@@ -32,13 +36,11 @@ public:
   /// @param store outlives it.
   explicit quota_store(mvcc::store& store);
 
-  const quota_state& state() const {
-    return state_;
-  }
+  quota_state state() const;
 
-  /// Sets or removes a quota, and opens the folders whose limits it changes. Returns why it is
-  /// refused, or an empty text.
-  std::string apply(const troupepb::Quota& quota);
+  /// Sets or removes a quota, and opens the folders whose limits it changes. Returns those
+  /// folders, or why it is refused.
+  std::expected<std::vector<std::string>, std::string> apply(troupepb::Quota quota);
 
   /// Returns the verdict that it replaces, or nothing if it changes nothing, for example because
   /// its quota is gone.
@@ -50,7 +52,8 @@ private:
   void set_verdict(const std::string& folder, const verdict& wanted);
 
   mvcc::store& store_;
-  quota_state state_;
+  quota_table table_;
+  decltype(quota_state::verdicts) verdicts_;
 };
 
 } // namespace troupe::quota

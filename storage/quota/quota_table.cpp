@@ -19,13 +19,6 @@ std::size_t folder_size(std::string_view key, std::string_view prefix, std::size
   return matches ? name_end + tail.size() : 0;
 }
 
-quota_table::quota_map by_prefix(const google::protobuf::RepeatedPtrField<troupepb::Quota>& all) {
-  quota_table::quota_map quotas;
-  for (const auto& each : all)
-    quotas[each.prefix()] = each;
-  return quotas;
-}
-
 } // namespace
 
 std::string problem_of(const troupepb::Quota& quota) {
@@ -47,19 +40,52 @@ std::string problem_of(const troupepb::Quota& quota) {
   return {};
 }
 
-quota_table::quota_table(quota_map quotas) : quotas_{std::move(quotas)} {
-  std::map<std::string, head> found;
-  for (const auto& [prefix, quota] : quotas_)
-    found[head_of(prefix)].quotas.push_back(&quota);
-  // In order, so that the outer heads are there first.
-  for (auto& [text, each] : found) {
-    each.outer = longest_head(text);
-    heads_.emplace_hint(heads_.end(), text, std::move(each));
+quota_table::quota_table(const google::protobuf::RepeatedPtrField<troupepb::Quota>& quotas) {
+  for (const auto& each : quotas)
+    set(each);
+}
+
+void quota_table::set(const troupepb::Quota& quota) {
+  const auto [stored, is_new] = quotas_.insert_or_assign(quota.prefix(), quota);
+  const auto text = head_of(quota.prefix());
+  const auto [own, is_new_head] = heads_.try_emplace(text, head{.outer = longest_head(text)});
+  const auto relink_inner_heads = [&](const auto* from, const auto* to) {
+    for (auto it = std::next(own); it != heads_.end() && it->first.starts_with(text); ++it)
+      if (it->second.outer == from)
+        it->second.outer = to;
+  };
+  if (is_new_head)
+    relink_inner_heads(own->second.outer, &*own);
+  auto& all = own->second.quotas;
+  if (is_new)
+    all.insert(std::ranges::lower_bound(all, quota.prefix(), {}, &troupepb::Quota::prefix),
+               &stored->second);
+  if (limits_of(&quota) != limits_of(nullptr))
+    return;
+  std::erase(all, &stored->second);
+  quotas_.erase(stored);
+  if (all.empty()) {
+    relink_inner_heads(&*own, own->second.outer);
+    heads_.erase(own);
   }
 }
 
-quota_table::quota_table(const google::protobuf::RepeatedPtrField<troupepb::Quota>& quotas)
-    : quota_table{by_prefix(quotas)} {}
+quota_table quota_table::part_for(const std::vector<std::string>& prefixes) const {
+  quota_table part;
+  const auto copy = [&](const std::pair<const std::string, head>& each) {
+    if (!part.heads_.contains(each.first))
+      for (const auto* quota : each.second.quotas)
+        part.set(*quota);
+  };
+  for (const auto& prefix : prefixes) {
+    for (const auto* at = longest_head(prefix); at != nullptr; at = at->second.outer)
+      copy(*at);
+    for (auto it = heads_.upper_bound(prefix); it != heads_.end() && it->first.starts_with(prefix);
+         ++it)
+      copy(*it);
+  }
+  return part;
+}
 
 // Each head that the key starts with is also a start of the greatest head up to the key.
 auto quota_table::longest_head(std::string_view key) const

@@ -1,9 +1,11 @@
 #include "actors/apply/quota_guard.hpp"
 #include "storage/engine/memory_engine.hpp"
 
+#include <array>
 #include <fmt/format.h>
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <random>
 
 namespace troupe::apply::quota_guard_tests {
 namespace {
@@ -12,13 +14,16 @@ using namespace std::chrono_literals;
 
 struct measured_folders : testing::Test {
   measured_folders() {
-    quota::quota_table::quota_map quotas;
-    for (const auto* prefix : {"many/*/", "other/*/"}) {
-      quotas[prefix].set_prefix(prefix);
-      quotas[prefix].set_max_keys(2);
-    }
-    guard.on(quota::quota_state{std::make_shared<quota::quota_table>(std::move(quotas))});
+    for (const auto* prefix : {"many/*/", "other/*/"})
+      set_quota(prefix, 2);
     commit();
+  }
+
+  void set_quota(const std::string& prefix, std::int64_t max_keys) {
+    troupepb::Quota limits;
+    limits.set_prefix(prefix);
+    limits.set_max_keys(max_keys);
+    guard.on_quota(limits);
   }
 
   void put(const std::string& key) {
@@ -62,6 +67,43 @@ TEST_F(measured_folders, reports_a_verdict_at_once) {
   const auto report = guard.take_report(now, 1);
   ASSERT_NE(report, nullptr);
   EXPECT_EQ(report->folders(0).state(), troupepb::QuotaUsage::FULL);
+}
+
+TEST_F(measured_folders, reports_at_most_once_per_tick_while_many_quotas_are_set) {
+  int reports = 0;
+  for (int number = 0; number < 2000; ++number) {
+    set_quota(fmt::format("{}/", number), 1);
+    commit();
+    reports += guard.take_report(now, 1) != nullptr ? 1 : 0;
+  }
+  EXPECT_LT(reports, 300);
+  EXPECT_EQ(guard.take_report(now + 100ms, 1)->quotas_size(), 2002);
+}
+
+TEST(quota_table, finds_the_same_folders_after_changes_as_a_new_table) {
+  const std::array prefixes{"a",      "a/",  "a/*/", "a/*/b/", "a/a/",
+                            "a/a/b/", "a/b", "*/",   "*/a/",   "b/"};
+  const auto folders = [](const quota::quota_table& table, std::string_view key) {
+    std::string text;
+    for (const auto& [folder, limits] : table.folders_of(key))
+      text += fmt::format("{} by {}; ", folder, limits->ShortDebugString());
+    return text;
+  };
+  std::minstd_rand random;
+  quota::quota_table changed;
+  for (int step = 0; step < 500; ++step) {
+    troupepb::Quota limits;
+    limits.set_prefix(prefixes.at(random() % prefixes.size()));
+    limits.set_max_keys(static_cast<std::int64_t>(random() % 3));
+    changed.set(limits);
+    quota::quota_table fresh;
+    for (const auto& [prefix, each] : changed.quotas())
+      fresh.set(each);
+    for (const std::string key : {"a/a/b/c", "a/b/b/c", "a/bc", "b/a/c", "ab"}) {
+      ASSERT_EQ(folders(changed, key), folders(fresh, key));
+      ASSERT_EQ(folders(changed.part_for({key.substr(0, 2)}), key), folders(fresh, key));
+    }
+  }
 }
 
 TEST_F(measured_folders, an_overflow_resets_no_folder_and_takes_no_room_from_another_quota) {

@@ -54,6 +54,13 @@ class Quotas(CommandCase):
             self.ctl("quota", "set", "a/", f"--keys={typed}")
             self.see(f" of {keys} ", "quota", "list")
 
+    def test_keeps_a_limit_that_was_just_set_among_many_quotas(self):
+        for number in range(1000):
+            self.caller.call("Keys/SetQuota", quota={"prefix": b"%d/" % number, "max_keys": 5})
+            if number % 100 == 99:
+                self.assertEqual(len(self.caller.call("Keys/ListQuotas").quotas), number + 1)
+        self.assertRegex(self.ctl("quota", "set", "999/", "--bytes=1KiB")[0], r"(?s)1 KiB and 5 keys.* 0 B of 1 KiB")
+
     def test_a_new_leader_keeps_a_prefix_full_and_reopens_it(self):
         members = self.enterContext(founding(3, sys.argv[2], self.home / "three"))
         leader, *others = members.leader_first()
