@@ -1,5 +1,6 @@
 #include "storage/mvcc/committed.hpp"
 
+#include "storage/mvcc/event_sequence.hpp"
 #include "storage/mvcc/record.hpp"
 
 #include <string>
@@ -97,12 +98,58 @@ errc committed::count_unindexed(const key_range& range, std::int64_t at, std::in
   if (at < engine_.floor())
     return errc::compacted;
   const auto earlier = counts_.recall_count(range, at);
-  const auto error = walk(earlier ? key_range{earlier->begin, range.begin} : range, at, keys);
+  const auto reverted = earlier ? std::nullopt : count_by_events(range, at);
+  keys = reverted.value_or(0);
+  const auto error = reverted
+                       ? errc::none
+                       : walk(earlier ? key_range{earlier->begin, range.begin} : range, at, keys);
   if (earlier)
     keys = earlier->keys - keys;
   if (error == errc::none && keys > min_kept_keys)
     counts_.remember_count(at, {keys, range.begin, range.end});
   return error;
+}
+
+std::optional<std::int64_t> committed::count_by_events(const key_range& range,
+                                                       std::int64_t at) const {
+  const auto later = counts_.horizon();
+  const auto inner = later > at ? counts_.count(range, later) : std::nullopt;
+  if (!inner || later - at > inner->keys)
+    return std::nullopt;
+  auto keys = inner->keys;
+  auto events_left = inner->keys;
+  event_sequence sequence{at + 1, 0};
+  const key_range counted{inner->begin, inner->end};
+  std::optional<std::string> rest{event_key{{at + 1, 0}}.view()};
+  const auto revert = [&](std::string_view position, std::string_view record) {
+    if (meter_ != nullptr && meter_->is_pause_due()) {
+      rest = position;
+      return false;
+    }
+    if (meter_ != nullptr)
+      meter_->count(record.size());
+    if (const auto event = decode_event(record); counted.contains(event.key))
+      keys += int{event.kind == event_record::type::deletion}
+              - int{event.kind == event_record::type::create};
+    // A compaction may have removed events.
+    events_left = sequence.accept(decode_event_key(position)) ? events_left - 1 : 0;
+    return events_left > 0;
+  };
+  while (rest) {
+    if (meter_ != nullptr)
+      meter_->pause_if_due();
+    view_.visit(storage::family::events, *std::exchange(rest, std::nullopt),
+                event_key{{later + 1, 0}}.view(), revert);
+  }
+  // After a pause, a compaction may have removed the rest of the last revision too.
+  std::string first;
+  const bool is_complete =
+    events_left > 0 && sequence.complete_through(later)
+    && view_.get(storage::family::events, event_key{{later, 0}}.view(), first);
+  if (!is_complete || walk({range.begin, inner->begin}, at, keys) != errc::none
+      || (inner->end && walk({*inner->end, range.end}, at, keys) != errc::none))
+    return std::nullopt;
+  return keys;
 }
 
 errc committed::walk(const key_range& range, std::int64_t at, std::int64_t& keys) const {

@@ -35,6 +35,9 @@ public:
 
 private:
   errc count_unindexed(const key_range& range, std::int64_t at, std::int64_t& keys) const;
+  /// Takes a later count from the index, and reverts the events since `at`. Returns nothing if they
+  /// are more than the keys, or incomplete.
+  std::optional<std::int64_t> count_by_events(const key_range& range, std::int64_t at) const;
   errc walk(const key_range& range, std::int64_t at, std::int64_t& keys) const;
 
   const storage::engine& engine_;

@@ -161,6 +161,11 @@ std::optional<count_index::part> count_index::count(const key_range& range, std:
   return inner;
 }
 
+std::int64_t count_index::horizon() const {
+  const std::scoped_lock lock{mutex_};
+  return horizon_;
+}
+
 void count_index::remember_count(std::int64_t at, part counted) {
   const std::lock_guard lock{mutex_};
   old_counts_.emplace_front(at, std::move(counted));

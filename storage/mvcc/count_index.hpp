@@ -61,6 +61,9 @@ public:
   /// @returns none if every key of the range has to be read.
   std::optional<part> count(const key_range& range, std::int64_t at) const;
 
+  /// Returns the oldest revision that `count` can serve.
+  std::int64_t horizon() const;
+
   /// Keeps the result of a count that had to read its whole range. Only the last few are kept.
   void remember_count(std::int64_t at, part counted);
 

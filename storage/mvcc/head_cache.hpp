@@ -34,6 +34,10 @@ public:
   /// The key's slot, to read and to write until the next call; new if nothing is known.
   slot& at(std::string_view key);
 
+  bool contains(std::string_view key) const {
+    return entries_.count(key) != 0;
+  }
+
   /// The estimated memory in use.
   std::size_t memory_bytes() const {
     return bytes_;

@@ -169,6 +169,23 @@ head_cache::slot& open_batch::head(std::string_view key) {
   return slot;
 }
 
+void open_batch::load_heads(std::span<const std::string> keys) {
+  constexpr std::size_t min_keys_per_pass = 16;
+  std::vector<std::string_view> missing;
+  for (const auto& key : keys)
+    if (!heads_.contains(key) && overlay_.find(key) == nullptr)
+      missing.push_back(key);
+  if (missing.size() < min_keys_per_pass)
+    return;
+  engine_.latest().heads().visit_known(
+    missing, committed_revision_, true, [this](std::string_view key, std::string_view record) {
+      const auto kv = decode_version(key, record);
+      heads_.at(key) = {head_cache::known::present, head_of(kv), hash_of_version(key, record),
+                        kv.value_bytes()};
+      return true;
+    });
+}
+
 std::string_view open_batch::stamp_of(const event& change) const {
   auto index = change.at.main - committed_revision_ - 1;
   for (const auto [after, resumed] : skips_)

@@ -57,6 +57,10 @@ public:
   /// The current state of the key; valid until the next call.
   head_cache::slot& head(std::string_view key);
 
+  /// Caches the heads of existing keys in one pass, which costs less than `head` for each.
+  /// @param keys ascending.
+  void load_heads(std::span<const std::string> keys);
+
   /// Whether the key exists now.
   bool exists(std::string_view key) {
     return head(key).is == head_cache::known::present;

@@ -18,6 +18,7 @@
 #include <functional>
 #include <list>
 #include <mutex>
+#include <ranges>
 #include <utility>
 
 namespace troupe::mvcc {
@@ -209,8 +210,12 @@ public:
     };
     ensure(visit_heads(range, revision(), note) == errc::none, "the newest revision is readable");
     std::int64_t deleted = 0;
-    for (const auto& key : keys)
-      deleted += erase(key) ? 1 : 0;
+    constexpr std::size_t keys_per_load = 256;
+    for (const auto& some : keys | std::views::chunk(keys_per_load)) {
+      of_.batch.load_heads(some);
+      for (const auto& key : some)
+        deleted += erase(key) ? 1 : 0;
+    }
     return deleted;
   }
 
@@ -344,7 +349,7 @@ public:
   void visit_known(std::span<const std::string_view> keys, std::int64_t at,
                    const key_visitor& show) const override {
     of_.engine.latest().visit_known(
-      keys, at, false, [&](auto key, auto version) { return show(decode_version(key, version)); });
+      keys, at, true, [&](auto key, auto version) { return show(decode_version(key, version)); });
   }
 
   range_changes changes_of(const key_range& keys, std::int64_t first,

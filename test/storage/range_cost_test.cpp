@@ -123,6 +123,28 @@ TEST_P(range_cost, thirty_old_versions_at_most_double_the_steps) {
   EXPECT_EQ(response.kvs_size(), 200);
 }
 
+TEST_P(range_cost, count_before_a_restart_reverts_the_later_events) {
+  put('a', 0, 5000);
+  const auto old = kv->revision();
+  erase('a', 1000, 1020);
+  put('a', 4990, 5050);
+  put('b', 0, 10);
+  reopen();
+  run_background_work();
+  EXPECT_LT(list(under('a'), 1, old), 1000U);
+  EXPECT_EQ(response.count(), 5000);
+  list(under('a'), 1, old + 5);
+  EXPECT_EQ(response.count(), 4995);
+}
+
+TEST_P(range_cost, cold_delete_looks_up_no_key_by_itself) {
+  put('a', 0, 1024);
+  reopen();
+  run_background_work();
+  engine_steps([&] { EXPECT_EQ(kv->begin()->delete_range(under('a')), 1024); });
+  EXPECT_LT(rocksdb::get_perf_context()->get_from_memtable_count, 10U);
+}
+
 TEST_P(range_cost, hot_range_takes_no_steps_while_it_is_overwritten) {
   put('a', 0, 200, 100, 31);
   run_background_work();
@@ -228,7 +250,9 @@ TEST_P(range_cost, reads_at_a_revision_before_a_restart_step_over_its_deletions_
 
 TEST_P(range_cost, permission_check_of_a_lease_skips_its_deleted_keys) {
   constexpr lease_id lease{1};
-  const auth::permissions granted{.writable = auth::range_set{{under('b'), under('d')}}};
+  const auth::permissions granted{
+    .writable =
+      auth::range_union{{std::make_shared<auth::range_set>(std::vector{under('b'), under('d')})}}};
   const auto attach_and_delete = [&](char prefix, int keys) {
     for (int i = 0; i < keys; ++i)
       kv->begin()->put(key(prefix, i), "", lease, false);
