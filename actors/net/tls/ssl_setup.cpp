@@ -5,9 +5,11 @@
 #include "actors/net/tls/cipher_suites.hpp"
 #include "actors/net/tls/tls_session.hpp"
 
+#include <algorithm>
 #include <openssl/err.h>
 #include <set>
 #include <sys/socket.h>
+#include <vector>
 
 namespace troupe::tls {
 
@@ -41,6 +43,30 @@ void set_algorithms(SSL_CTX* context, const tls_options& options) {
     throw_error("failed to set the TLS cipher suites");
 }
 
+/// In TLS 1.3, OpenSSL accepts whichever key share the client has sent, and P-384 or P-521 triple
+/// the cost of a handshake. So this asks for P-256 if the client offers it too, as in TLS 1.2.
+int avoid_slow_groups(SSL* ssl, int*, void*) {
+  const auto groups_in = [ssl](unsigned extension) {
+    const unsigned char* data = nullptr;
+    std::size_t size = 0;
+    std::vector<int> groups;
+    if (SSL_client_hello_get0_ext(ssl, extension, &data, &size) == 1)
+      for (std::size_t at = 2; at + 1 < size; at += 2)
+        groups.push_back((data[at] << 8) | data[at + 1]);
+    return groups;
+  };
+  constexpr int p256 = 23;
+  constexpr int p384 = 24;
+  constexpr int p521 = 25;
+  // Only the first number of a key share is a group.
+  const auto share = groups_in(TLSEXT_TYPE_key_share);
+  if (SSL_get_max_proto_version(ssl) == TLS1_3_VERSION && !share.empty()
+      && (share.front() == p384 || share.front() == p521)
+      && std::ranges::contains(groups_in(TLSEXT_TYPE_supported_groups), p256))
+    SSL_set1_groups_list(ssl, "P-256");
+  return SSL_CLIENT_HELLO_SUCCESS;
+}
+
 /// Exempts the context's own chain from the security level. The other end may not need the
 /// certificate with a SHA-1 signature, or may trust it directly.
 void allow_weak_own_chain(SSL_CTX* context) {
@@ -69,6 +95,7 @@ openssl_ptr<SSL_CTX> new_context(const tls_options& options, const certificate_l
   SSL_CTX_set_mode(context, SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER
                               | SSL_MODE_RELEASE_BUFFERS);
   allow_weak_own_chain(context);
+  SSL_CTX_set_client_hello_cb(context, avoid_slow_groups, nullptr);
   SSL_CTX_set_cert_verify_callback(context, session::verify_chain, nullptr);
   add_trust_anchors(*SSL_CTX_get_cert_store(context), ca);
   return result;

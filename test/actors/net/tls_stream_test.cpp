@@ -34,6 +34,19 @@ TEST_F(tls_stream, decrypts_input_that_is_split_anywhere) {
   }
 }
 
+TEST_F(tls_stream, uses_a_slow_curve_only_if_the_client_lacks_p256) {
+  for (const auto& [offered, used] : {std::pair{"P-384:P-256", NID_X9_62_prime256v1},
+                                      {"P-521:P-384:P-256", NID_X9_62_prime256v1},
+                                      {"P-384", NID_secp384r1},
+                                      {"X25519:P-384:P-256", NID_X25519}}) {
+    stream other{context};
+    const test::memory_client offering{alice};
+    SSL_set1_groups_list(offering.ssl(), offered);
+    ASSERT_EQ(offering.connect(other), outcome::done) << offered;
+    EXPECT_EQ(SSL_get_negotiated_group(offering.ssl()), used) << offered;
+  }
+}
+
 TEST_F(tls_stream, encrypts_more_than_one_record) {
   const std::string plaintext(100'000, 'x');
   ASSERT_TRUE(server.encrypt(plaintext, output));
