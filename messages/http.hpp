@@ -66,6 +66,8 @@ struct http_response {
   bool body_goes_on = false;
   /// Pages of other origins may read it, as far as the edge allows (CORS).
   bool cross_origin = true;
+  /// Over HTTP/1, the edge closes the connection in place of this response.
+  bool hangs_up = false;
   /// If set, it is the whole body, and `body` is empty.
   std::shared_ptr<body_generator> generator;
 

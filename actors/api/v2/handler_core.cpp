@@ -281,6 +281,8 @@ void handler_core::fail(open_request& request, errc error, const std::string& de
     response = error_response(
       {error == errc::request_too_large ? error_code::invalid_form : error_code::raft_internal,
        cause});
+  // Some clients change members only after a broken connection. The request has had no effect.
+  response.hangs_up = error == errc::not_serving;
   finish(request, std::move(response), out);
 }
 

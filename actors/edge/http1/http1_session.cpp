@@ -287,6 +287,10 @@ void http1_session::answer(http_response response, std::int64_t unix_seconds) {
   if (response.status == switching_protocols)
     return start_websocket(response, unix_seconds);
   responded_ = true;
+  if (response.hangs_up) {
+    keep_alive_ = false;
+    return complete_answer();
+  }
   chunked_ = response.body_goes_on && version_ >= 11;
   keep_alive_ = keep_alive_ && !draining_ && (!response.body_goes_on || chunked_)
                 && (!receiving_ || response.body_goes_on);

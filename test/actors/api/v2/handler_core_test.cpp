@@ -188,8 +188,8 @@ TEST_F(v2_read_throttle, limits_postponed_reads) {
 
 TEST_F(v2_handler, ends_and_refuses_waits_while_the_member_is_not_serving) {
   get("wait=true");
-  EXPECT_EQ(on(member_health{.serving = false}).responses.at(0).status, 500U);
-  EXPECT_EQ(get("wait=true").responses.at(0).status, 500U);
+  EXPECT_TRUE(on(member_health{.serving = false}).responses.at(0).hangs_up);
+  EXPECT_TRUE(get("wait=true").responses.at(0).hangs_up);
   on(member_health{});
   EXPECT_EQ(get("wait=true").new_waiters.size(), 1U);
 }

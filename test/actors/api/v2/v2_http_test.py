@@ -280,6 +280,21 @@ class OutputBudget(V2Case):
 
 
 class Cluster(V2Case):
+    def test_a_cut_off_member_closes_the_connection_of_a_call_that_it_refuses(self):
+        *others, alone = self.start_cluster()
+        for member in others:
+            member.signal(signal.SIGSTOP)
+        wait_until(lambda: self.fetch("GET", "/readyz", server=alone).status != 200, "the member is degraded")
+        with Caller(alone) as caller:
+            wait_until(lambda: "no connection available" in caller.status("KV/Range", key=b"k"), "a refusal")
+        for call in ("PUT", "/v2/keys/k", {"value": "v"}), ("GET", "/v2/keys/k?quorum=true"):
+            with self.assertRaises(http.client.RemoteDisconnected):
+                self.send(*call, server=alone, headers={"Connection": "keep-alive"})
+        for member in others:
+            member.signal(signal.SIGCONT)
+        wait_until(lambda: self.fetch("GET", "/readyz", server=alone).status == 200, "the member is ready")
+        self.assertEqual(self.fetch("GET", "/v2/keys/k?quorum=true", server=alone).status, 404)
+
     def test_members_and_stats(self):
         members = self.start_cluster("--strict-reconfig-check=false")
         leader, follower, _ = members
