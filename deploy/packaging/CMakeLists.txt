@@ -90,7 +90,7 @@ install(DIRECTORY ${programs}/share/doc/troupe/ DESTINATION usr/share/doc/troupe
 install(DIRECTORY ${programs}/share/ DESTINATION usr/share COMPONENT troupe-server PATTERN doc EXCLUDE)
 
 debian_package(troupectl PROGRAMS troupectl
-  DEPENDS adduser
+  DEPENDS "adduser, libcurl4 (>= 7.88)"
   SUMMARY "distributed key-value store compatible with etcd - client"
   DESCRIPTION "This package has the command-line client, which also works with etcd.")
 install_completion(troupectl troupectl)

@@ -59,7 +59,10 @@ def libraries_of(programs: list[Path]) -> set[Path]:
     """The shared libraries that the programs load, directly or not, and the loader."""
     directory = library_directory_of(programs[0])
     found = {directory / interpreter_of(programs[0]).name}
-    unread = list(programs)
+    # troupectl loads libcurl on first use.
+    on_demand = [directory / "libcurl.so.4"] * any(each.name == "troupectl" for each in programs)
+    found.update(on_demand)
+    unread = [*programs, *on_demand]
     while unread:
         file = unread.pop()
         for name in re.findall(r"\(NEEDED\).*\[(.*)\]", output_of("readelf", "--dynamic", file)):

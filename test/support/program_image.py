@@ -37,7 +37,8 @@ def write(path, tag, programs, entrypoint=(), user=""):
     """`programs` maps names in /usr/local/bin to files of this machine."""
     files = {f"/usr/local/bin/{name}": program for name, program in programs.items()}
     # The shell adds the dynamic loader: ldd does not list it for a static PIE, which may still need it.
-    files |= {library: library for program in ("/bin/sh", *programs.values()) for library in libraries(program)}
+    loaders = ["/bin/sh", *programs.values(), *["/usr/bin/curl"] * ("troupectl" in programs)]  # it opens libcurl
+    files |= {library: library for program in loaders for library in libraries(program)}
     with tempfile.NamedTemporaryFile() as layer, tarfile.open(path, "w") as image:
         with tarfile.open(layer.name, "w") as archive:
             for name, source in files.items():

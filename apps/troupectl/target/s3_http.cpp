@@ -3,13 +3,13 @@
 #include "actors/grpc/url_text.hpp"
 #include "actors/net/tls/certificate_files.hpp"
 #include "apps/troupectl/target/backup_target.hpp"
+#include "apps/troupectl/target/curl_library.hpp"
 #include "apps/troupectl/target/s3_settings.hpp"
 #include "apps/troupectl/text/safe_text.hpp"
 
 #include <algorithm>
 #include <boost/algorithm/string/case_conv.hpp>
 #include <boost/property_tree/xml_parser.hpp>
-#include <curl/curl.h>
 #include <fmt/format.h>
 #include <openssl/ssl.h>
 #include <sstream>
@@ -44,9 +44,9 @@ int poll_canceled(void* user, curl_off_t, curl_off_t, curl_off_t, curl_off_t) {
 auto header_list_of(const s3_fields& headers) {
   curl_slist* list = nullptr;
   for (const auto& [name, value] : headers)
-    if (list = curl_slist_append(list, (name + ": " + value).c_str()); list == nullptr)
+    if (list = libcurl().slist_append(list, (name + ": " + value).c_str()); list == nullptr)
       throw std::bad_alloc{};
-  return std::unique_ptr<curl_slist, void (*)(curl_slist*)>{list, curl_slist_free_all};
+  return std::unique_ptr<curl_slist, void (*)(curl_slist*)>{list, libcurl().slist_free_all};
 }
 
 CURLcode trust_system_cas(CURL*, void* context, void*) {
@@ -58,7 +58,7 @@ CURLcode trust_system_cas(CURL*, void* context, void*) {
 s3_fields response_headers_of(CURL* curl) {
   s3_fields headers;
   for (curl_header* each = nullptr;
-       (each = curl_easy_nextheader(curl, CURLH_HEADER, -1, each)) != nullptr;)
+       (each = libcurl().easy_nextheader(curl, CURLH_HEADER, -1, each)) != nullptr;)
     headers[boost::algorithm::to_lower_copy(std::string{each->name})] = each->value;
   return headers;
 }
@@ -93,7 +93,7 @@ std::string s3_response::problem(std::initializer_list<std::string_view> secrets
 
 s3_http::s3_http(std::string ca_file, std::function<bool()> canceled)
     : ca_file_(std::move(ca_file)), canceled_(std::move(canceled)),
-      curl_(curl_easy_init(), curl_easy_cleanup) {
+      curl_(libcurl().easy_init(), libcurl().easy_cleanup) {
   if (curl_ == nullptr)
     throw target_error("cannot initialize libcurl");
 }
@@ -103,37 +103,38 @@ s3_response s3_http::send(const s3_http_request& request) {
   const auto headers = header_list_of(request.headers);
   const auto url = request.url + (request.query.empty() ? "" : "?") + request.query;
   bounded_body body{.max_bytes = std::max(request.expected_bytes, max_document_bytes)};
-  curl_easy_reset(curl);
+  libcurl().easy_reset(curl);
   if (!ca_file_.empty())
-    curl_easy_setopt(curl, CURLOPT_CAINFO, ca_file_.c_str());
+    libcurl().easy_setopt(curl, CURLOPT_CAINFO, ca_file_.c_str());
   // libcurl knows only the CA file of the distribution that built it, and fails without that file.
-  else if (curl_easy_setopt(curl, CURLOPT_SSL_CTX_FUNCTION, trust_system_cas) == CURLE_OK)
-    curl_easy_setopt(curl, CURLOPT_CAINFO, static_cast<const char*>(nullptr));
+  else if (libcurl().easy_setopt(curl, CURLOPT_SSL_CTX_FUNCTION, trust_system_cas) == CURLE_OK)
+    libcurl().easy_setopt(curl, CURLOPT_CAINFO, static_cast<const char*>(nullptr));
   if (request.bypasses_proxy)
-    curl_easy_setopt(curl, CURLOPT_NOPROXY, "*");
-  curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
-  curl_easy_setopt(curl, CURLOPT_CONNECTTIMEOUT, connect_timeout_s);
-  curl_easy_setopt(curl, CURLOPT_LOW_SPEED_LIMIT, 1L);
-  curl_easy_setopt(curl, CURLOPT_LOW_SPEED_TIME, stall_timeout_s);
-  curl_easy_setopt(curl, CURLOPT_TIMEOUT, request_timeout_s);
-  curl_easy_setopt(curl, CURLOPT_NOPROGRESS, 0L);
-  curl_easy_setopt(curl, CURLOPT_XFERINFOFUNCTION, poll_canceled);
-  curl_easy_setopt(curl, CURLOPT_XFERINFODATA, &canceled_);
-  curl_easy_setopt(curl, CURLOPT_WRITEFUNCTION, append_to_body);
-  curl_easy_setopt(curl, CURLOPT_WRITEDATA, &body);
-  curl_easy_setopt(curl, CURLOPT_URL, url.c_str());
-  curl_easy_setopt(curl, CURLOPT_CUSTOMREQUEST, request.method.c_str());
-  curl_easy_setopt(curl, CURLOPT_HTTPHEADER, headers.get());
+    libcurl().easy_setopt(curl, CURLOPT_NOPROXY, "*");
+  libcurl().easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
+  libcurl().easy_setopt(curl, CURLOPT_CONNECTTIMEOUT, connect_timeout_s);
+  libcurl().easy_setopt(curl, CURLOPT_LOW_SPEED_LIMIT, 1L);
+  libcurl().easy_setopt(curl, CURLOPT_LOW_SPEED_TIME, stall_timeout_s);
+  libcurl().easy_setopt(curl, CURLOPT_TIMEOUT, request_timeout_s);
+  libcurl().easy_setopt(curl, CURLOPT_NOPROGRESS, 0L);
+  libcurl().easy_setopt(curl, CURLOPT_XFERINFOFUNCTION, poll_canceled);
+  libcurl().easy_setopt(curl, CURLOPT_XFERINFODATA, &canceled_);
+  libcurl().easy_setopt(curl, CURLOPT_WRITEFUNCTION, append_to_body);
+  libcurl().easy_setopt(curl, CURLOPT_WRITEDATA, &body);
+  libcurl().easy_setopt(curl, CURLOPT_URL, url.c_str());
+  libcurl().easy_setopt(curl, CURLOPT_CUSTOMREQUEST, request.method.c_str());
+  libcurl().easy_setopt(curl, CURLOPT_HTTPHEADER, headers.get());
   if (request.method == "PUT" || request.method == "POST") {
-    curl_easy_setopt(curl, CURLOPT_POSTFIELDSIZE_LARGE,
-                     static_cast<curl_off_t>(request.body.size()));
-    curl_easy_setopt(curl, CURLOPT_POSTFIELDS, request.body.empty() ? "" : &request.body.front());
+    libcurl().easy_setopt(curl, CURLOPT_POSTFIELDSIZE_LARGE,
+                          static_cast<curl_off_t>(request.body.size()));
+    libcurl().easy_setopt(curl, CURLOPT_POSTFIELDS,
+                          request.body.empty() ? "" : &request.body.front());
   }
-  const auto result = curl_easy_perform(curl);
+  const auto result = libcurl().easy_perform(curl);
   if (result != CURLE_OK && result != CURLE_WRITE_ERROR)
-    return {.error = curl_easy_strerror(result)};
+    return {.error = libcurl().easy_strerror(result)};
   s3_response response{.headers = response_headers_of(curl), .body = std::move(body.bytes)};
-  curl_easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &response.status);
+  libcurl().easy_getinfo(curl, CURLINFO_RESPONSE_CODE, &response.status);
   if (result == CURLE_WRITE_ERROR)
     return {.status = response.status, .error = "response too large"};
   // A multipart upload can fail after its status was sent.
