@@ -1,5 +1,7 @@
 #include "apps/troupectl/confirm.hpp"
 
+#include "apps/troupectl/bounded_input.hpp"
+
 #include <fstream>
 #include <poll.h>
 #include <unistd.h>
@@ -21,7 +23,7 @@ bool confirm(context& it, const std::string& question, const std::function<void(
   while (while_waiting && it.in.rdbuf()->in_avail() == 0 && poll(&input, 1, 100) <= 0)
     while_waiting();
   std::string answer;
-  std::getline(it.in, answer);
+  bounded_input{it.in}.read_until(answer);
   return answer == "y" || answer == "Y" || answer == "yes";
 }
 

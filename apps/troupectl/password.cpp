@@ -1,5 +1,6 @@
 #include "apps/troupectl/password.hpp"
 
+#include "apps/troupectl/bounded_input.hpp"
 #include "storage/fs/text_file.hpp"
 
 #include <array>
@@ -66,7 +67,7 @@ private:
 
 std::string read_password(context& it) try {
   std::string line;
-  std::getline(it.in, line);
+  bounded_input{it.in}.read_until(line);
   if (line.ends_with('\r'))
     line.pop_back();
   return it.how.as_etcdctl() ? line : parse_password(line);

@@ -232,7 +232,7 @@ bool reader::start_object(std::size_t) {
     if (!takes(pb::FieldDescriptor::CPPTYPE_MESSAGE))
       return refuse_value();
     if (levels_.size() >= max_nested_messages)
-      return refuse("the request is nested too deeply");
+      return refuse("the request is nested too deeply: JSON allows 31 transactions in one another");
     type = field()->message_type();
     if (!begin_value())
       return false;

@@ -4,6 +4,7 @@
 #include "apps/troupectl/progress.hpp"
 #include "apps/troupectl/text/go_json.hpp"
 #include "apps/troupectl/text/go_text.hpp"
+#include "apps/troupectl/transfer/changed_keys.hpp"
 #include "apps/troupectl/transfer/range_difference.hpp"
 
 #include <ostream>
@@ -99,10 +100,11 @@ std::int64_t print_differences(context& it, std::int64_t first, std::int64_t sec
   difference_printer printer(it);
   client from(bounded(it.connection()));
   auto wanted = range_of_prefix(it.flags().text("prefix"));
+  wanted.revision = second;
+  wanted = limit_to_changed_keys(from, wanted, first);
+  range_pages after(from, wanted);
   wanted.revision = first;
   range_pages before(from, wanted);
-  wanted.revision = second;
-  range_pages after(from, wanted);
   progress shown(it, "keys");
   std::int64_t read = 0;
   auto source = [&](range_pages& pages) -> page_source {

@@ -204,10 +204,10 @@ pb::RequestOp parse_operation(const std::string& line, bool strict) {
   return operation;
 }
 
-std::optional<std::string> read_trimmed_line(std::istream& in) {
+std::optional<std::string> read_trimmed_line(bounded_input& in) {
   std::string line;
   // A last line without its end counts as none, as in Go's ReadString.
-  if (!std::getline(in, line) || in.eof())
+  if (!in.read_until(line))
     return std::nullopt;
   return boost::algorithm::trim_copy(line);
 }

@@ -1,8 +1,8 @@
 #pragma once
 
 #include "actors/client/transport/call_of.hpp"
+#include "apps/troupectl/bounded_input.hpp"
 
-#include <iosfwd>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -27,6 +27,6 @@ pb::Compare parse_compare(const std::string& line, bool strict = false);
 pb::RequestOp parse_operation(const std::string& line, bool strict = false);
 
 /// Without blanks at both ends; nothing at the end of input.
-std::optional<std::string> read_trimmed_line(std::istream& in);
+std::optional<std::string> read_trimmed_line(bounded_input& in);
 
 } // namespace troupe::ctl

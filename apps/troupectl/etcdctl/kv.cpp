@@ -1,5 +1,6 @@
 #include "actors/runtime/text/kubernetes_value.hpp"
 #include "apps/troupectl/authors/revision_time.hpp"
+#include "apps/troupectl/bounded_input.hpp"
 #include "apps/troupectl/command_line/exit.hpp"
 #include "apps/troupectl/etcdctl/commands.hpp"
 #include "apps/troupectl/etcdctl/deleting.hpp"
@@ -51,7 +52,9 @@ const std::vector<flag> compaction_flags{
 int put(context& it) {
   it.refuse_surplus(2, surplus_of_put);
   auto request = put_request(it.flags(), it.arguments, [&] {
-    return std::string(std::istreambuf_iterator<char>(it.in), {});
+    std::string value;
+    bounded_input{it.in, it.flags().integer("max-request-bytes")}.read_until(value, EOF);
+    return value;
   });
   it.try_display([](printer& to) { to.put({}); });
   auto response = it.client().call(request);

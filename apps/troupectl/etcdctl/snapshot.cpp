@@ -158,7 +158,7 @@ snapshot_status status_of_backup(const std::string& path, restore_progress& show
           .revision = reader.about().revision,
           .total_keys = keys,
           .total_bytes = reader.bytes(),
-          .version = std::string{etcd_cluster_version}};
+          .version = std::string{etcd_snapshot_version}};
 }
 
 snapshot_status status_of_etcd_file(const std::string& path, restore_progress& shown) {

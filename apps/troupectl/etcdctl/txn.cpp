@@ -25,11 +25,12 @@ constexpr const char* expected_end =
 
 /// Lines up to an empty one, each given to `take`. Whoever is refused reads what is `expected`.
 template <class Take>
-void read_part(context& it, std::string_view prompt, const std::string& expected, Take take) {
+void read_part(context& it, bounded_input& in, std::string_view prompt, const std::string& expected,
+               Take take) {
   if (it.flags().boolean("interactive"))
     it.out << prompt << std::endl;
   for (;;) {
-    auto line = read_trimmed_line(it.in);
+    auto line = read_trimmed_line(in);
     if (!line)
       throw command_failed(exit_invalid_input, it.how.as_etcdctl() ? "EOF" : expected_end);
     if (line->empty())
@@ -51,14 +52,16 @@ int txn(context& it) {
   it.try_display([](printer& to) { to.txn({}); });
   auto& client = it.client();
   pb::TxnRequest request;
+  bounded_input in{it.in, it.flags().integer("max-request-bytes")};
   bool strict = !it.how.as_etcdctl();
-  read_part(it, "compares:", expected_compare,
+  read_part(it, in, "compares:", expected_compare,
             [&](const std::string& line) { *request.add_compare() = parse_compare(line, strict); });
-  read_part(it, "success requests (get, put, del):", expected_operation,
+  read_part(it, in, "success requests (get, put, del):", expected_operation,
             [&](const auto& line) { *request.add_success() = parse_operation(line, strict); });
-  read_part(it, "failure requests (get, put, del):", expected_operation,
+  read_part(it, in, "failure requests (get, put, del):", expected_operation,
             [&](const auto& line) { *request.add_failure() = parse_operation(line, strict); });
-  if (std::string rest; strict && !it.in_is_terminal && std::getline(it.in >> std::ws, rest))
+  if (std::string rest; strict && !it.in_is_terminal && (it.in >> std::ws).good()
+                        && (in.read_until(rest) || !rest.empty()))
     throw command_failed(exit_invalid_input,
                          "unexpected text after the failure requests: " + it.shown(rest)
                            + "\neach empty line ends a part, so put only one between two parts");

@@ -1,3 +1,4 @@
+#include "apps/troupectl/bounded_input.hpp"
 #include "apps/troupectl/command_line/exit.hpp"
 #include "apps/troupectl/connection/blocking_watch.hpp"
 #include "apps/troupectl/etcdctl/commands.hpp"
@@ -136,7 +137,7 @@ public:
   }
 
   [[noreturn]] void run() {
-    for (std::string line; std::getline(it_.in, line) && !it_.in.eof();)
+    for (std::string line; bounded_input{it_.in}.read_until(line);)
       take(line);
     throw command_failed(exit_invalid_input, "error reading watch request line: EOF");
   }

@@ -74,7 +74,16 @@ std::int64_t lease_of(const json& line) {
 }
 
 json parse_record(std::string_view text) try {
-  return json::parse(text);
+  int tokens = 0;
+  return json::parse(text, [&](int depth, json::parse_event_t event, const json& parsed) {
+    if (depth == 1 && event == json::parse_event_t::key && parsed == "kvs")
+      throw bad_line(
+        "this is a whole response of 'get -w json', not one of its records; extract them "
+        "with jq -c '.kvs[]' and import them with --base64");
+    if (++tokens > 1000)
+      throw bad_line("not a record: it has over 1,000 names, values and brackets");
+    return true;
+  });
 } catch (const json::parse_error& error) {
   if (!is_utf8(text))
     throw bad_line(
@@ -89,10 +98,6 @@ json parse_record(std::string_view text) try {
 void refuse_unknown_fields(const json& record) {
   static const std::vector<std::string_view> fields{
     "key", "value", "lease", "ttl", "create_revision", "mod_revision", "version"};
-  if (record.contains("header") && record.contains("kvs"))
-    throw bad_line(
-      "this is a whole response of 'get -w json', not one of its records; extract them "
-      "with jq -c '.kvs[]' and import them with --base64");
   for (const auto& field : record.items()) {
     if (std::ranges::find(fields, field.key()) != fields.end())
       continue;

@@ -2,6 +2,9 @@
 
 #include "apps/troupectl/text/key_range.hpp"
 
+#include <algorithm>
+#include <span>
+
 namespace troupe::ctl {
 
 namespace {
@@ -28,7 +31,7 @@ paged_range range_of_prefix(const std::string& prefix) {
 }
 
 range_pages::range_pages(client& from, const paged_range& wanted)
-    : from_(from), pager_(request_for(wanted)) {}
+    : from_(from), wanted_(wanted), pager_(request_for(wanted)) {}
 
 pb::RangeResponse range_pages::read() {
   for (;;) {
@@ -41,7 +44,37 @@ pb::RangeResponse range_pages::read() {
   }
 }
 
+bool range_pages::read_single_keys(pb::RangeResponse& page) {
+  const auto rest = std::span{*wanted_.only}.subspan(single_keys_read_);
+  pb::TxnRequest request;
+  for (const auto& key : rest.first(std::min(rest.size(), reads_per_txn_))) {
+    auto& read = *request.add_success()->mutable_request_range();
+    read.set_key(key);
+    read.set_revision(wanted_.revision);
+  }
+  page.Clear();
+  if (rest.empty())
+    return false;
+  try {
+    auto response = from_.call(request);
+    for (auto& each : *response.mutable_responses())
+      for (auto& found : *each.mutable_response_range()->mutable_kvs())
+        *page.add_kvs() = std::move(found);
+    single_keys_read_ += static_cast<std::size_t>(request.success_size());
+  } catch (const call_failed& error) {
+    // The server's limit may be lower, or the response too large.
+    reads_per_txn_ = static_cast<std::size_t>(request.success_size()) / 2;
+    const auto code = static_cast<grpc_code>(error.status);
+    if (reads_per_txn_ == 0
+        || (code != grpc_code::invalid_argument && code != grpc_code::resource_exhausted))
+      throw;
+  }
+  return true;
+}
+
 bool range_pages::next(pb::RangeResponse& page) {
+  if (wanted_.only)
+    return read_single_keys(page);
   if (pager_.done())
     return false;
   page = read();

@@ -4,6 +4,8 @@
 #include "apps/troupectl/connection/client.hpp"
 
 #include <functional>
+#include <memory>
+#include <vector>
 
 /// Reading what does not fit into one answer.
 namespace troupe::ctl {
@@ -16,6 +18,8 @@ struct paged_range {
   std::string end;           // as in a Range: empty for `key` alone, a 0 byte for no end
   std::int64_t revision = 0; // 0: the newest when the first page is read
   bool keys_only = false;
+  /// If set, only these keys of the range are read, at a revision above 0. Ascending.
+  std::shared_ptr<const std::vector<std::string>> only = nullptr;
 };
 
 /// All keys that start with `prefix`; everything if it is empty.
@@ -32,19 +36,24 @@ public:
 
   /// What all pages show; 0 before the first.
   std::int64_t revision() const {
-    return pager_.revision();
+    return wanted_.only ? wanted_.revision : pager_.revision();
   }
 
   /// How many pairs there are in all; 0 before the first page.
   std::int64_t count() const {
-    return pager_.count();
+    return wanted_.only ? std::ssize(*wanted_.only) : pager_.count();
   }
 
 private:
   pb::RangeResponse read();
+  bool read_single_keys(pb::RangeResponse& page);
 
   client& from_;
+  paged_range wanted_;
   clients::range_pager pager_;
+  std::size_t single_keys_read_ = 0;
+  /// etcd's default for --max-txn-ops.
+  std::size_t reads_per_txn_ = 128;
 };
 
 /// The settings of `options` with a bound for what one answer may take of our memory, unless they

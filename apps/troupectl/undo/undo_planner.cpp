@@ -3,6 +3,7 @@
 #include "apps/troupectl/authors/author_text.hpp"
 #include "apps/troupectl/authors/revision_time.hpp"
 #include "apps/troupectl/connection/key_request.hpp"
+#include "apps/troupectl/transfer/changed_keys.hpp"
 
 #include <ostream>
 #include <utility>
@@ -22,7 +23,8 @@ void undo_planner::plan_from_history(const std::vector<paged_range>& ranges) {
       has_author = has_author || (authors_ && authors_->has_wanted());
       if (authors_ && authors_->has_unknown())
         it_.err << "Warning: some changes have no recorded author, and are not undone\n";
-      range_pages history{reader, {range.key, range.end, revision}};
+      range = limit_to_changed_keys(reader, range, revision);
+      range_pages history{reader, {range.key, range.end, revision, false, range.only}};
       plan_difference(range, std::bind_front(&range_pages::next, &history), reader);
     }
   } catch (const call_failed& error) {

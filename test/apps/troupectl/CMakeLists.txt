@@ -17,7 +17,7 @@ troupe_python_test(troupectl_added_beside_etcd SCRIPT added_test.py ARGUMENTS $<
   LABELS long)
 troupe_python_test(troupectl_snapshot SCRIPT snapshot_test.py
   ARGUMENTS $<TARGET_FILE:troupectl> $<TARGET_FILE:troupe> ${ETCD_PROGRAM} WAITS COST 20)
-foreach(topic authors connection downgrade du import listing members quota top undo)
+foreach(topic authors connection downgrade du import large_input listing members quota top undo)
   troupe_python_test(troupectl_${topic} SCRIPT ${topic}_test.py ARGUMENTS $<TARGET_FILE:troupectl> $<TARGET_FILE:troupe>
     WAITS COST 5)
 endforeach()

@@ -107,7 +107,8 @@ TEST(Txn, RefusesInputThatItWouldDrop) {
 }
 
 TEST(Lines, EndWithANewline) {
-  std::istringstream in("  a b \n\nrest");
+  std::istringstream text("  a b \n\nrest");
+  bounded_input in{text};
   EXPECT_EQ(read_trimmed_line(in), "a b");
   EXPECT_EQ(read_trimmed_line(in), "");
   EXPECT_EQ(read_trimmed_line(in), std::nullopt);

@@ -124,7 +124,7 @@ TEST(request_json, messages_nest_up_to_a_bound_and_unknown_values_without) {
   constexpr auto innermost = max_nested_messages - 1;
   EXPECT_EQ(error_of<TxnRequest>(nested(innermost, R"({"compare":[{}],"success":[{}]})")), "");
   EXPECT_EQ(error_of<TxnRequest>(nested(innermost, R"({"success":[{"request_put":{}}]})")),
-            "the request is nested too deeply");
+            "the request is nested too deeply: JSON allows 31 transactions in one another");
   std::string lists(100'000, '[');
   EXPECT_EQ(text_of<PutRequest>(R"({"u":)" + lists + std::string(100'000, ']') + "}"), "{}");
 }

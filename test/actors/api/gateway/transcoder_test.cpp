@@ -213,7 +213,7 @@ TEST(transcoder, no_request_is_read_whose_answer_is_too_deep_to_be_written) {
   EXPECT_EQ(error_of(rpc_method::kv_txn, nested_request(last)), "");
   EXPECT_TRUE(json().answer(rpc_method::kv_txn, nested_answer(last)));
   EXPECT_EQ(error_of(rpc_method::kv_txn, nested_request(last + 2)),
-            "the request is nested too deeply");
+            "the request is nested too deeply: JSON allows 31 transactions in one another");
   EXPECT_FALSE(json().answer(rpc_method::kv_txn, nested_answer(last + 2)))
     << "more could be allowed";
 }
