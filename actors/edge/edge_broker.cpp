@@ -301,6 +301,8 @@ void edge_host::hand_on() {
     parts_.counters->batches.add(1);
     self_->send(parts_.calls, call_batch{std::exchange(heard_.calls, {})});
   }
+  if (heard_.empty())
+    return;
   for (auto& request : std::exchange(heard_.requests, {}))
     hand_on(std::move(request));
   if (parts_.v2 && !(v2_input_.requests.empty() && heard_.http_events.empty())) {

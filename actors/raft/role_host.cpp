@@ -77,8 +77,10 @@ void role_effects::change_role(role_change change) {
 
 void role_effects::show(const raft_status& status, bool exact) {
   auto compared = status;
-  if (shown_ && !exact)
+  if (shown_ && !exact) {
+    compared.commit = shown_->commit;
     compared.last = shown_->last;
+  }
   if (!out_.listener || shown_ == compared)
     return;
   shown_ = status;

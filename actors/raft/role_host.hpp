@@ -47,8 +47,8 @@ public:
   void configure(configuration_changed news) override;
   void change_role(role_change change) override;
 
-  /// Sends the status to the listener if it has changed. A change of `last` alone matters only
-  /// to a metric, so it waits for a call with `exact`.
+  /// Sends the status to the listener if it has changed. `commit` and `last` matter only to
+  /// reports, so a change of them alone waits for a call with `exact`.
   void show(const raft_status& status, bool exact = false);
 
   void show(const member_health& health);

@@ -13,9 +13,11 @@ std::optional<caf::resumable::resume_result> try_resume_one(caf::resumable& job,
   auto& mailbox = actor.mailbox();
   auto& queue = std::get<caf::scheduled_actor::normal_queue_index>(mailbox.queue().queues());
   // An urgent message comes first. The cache holds messages that a behavior has skipped.
-  if (!actor.getf(caf::abstract_actor::is_initialized_flag) || mailbox.closed() || mailbox.blocked()
-      || mailbox.peek() == nullptr || mailbox.queue().peek() != queue.peek()
-      || !queue.cache().empty())
+  if (!actor.getf(caf::abstract_actor::is_initialized_flag) || mailbox.closed()
+      || mailbox.blocked())
+    return std::nullopt;
+  if (const auto* next = mailbox.peek();
+      next == nullptr || next != queue.peek() || !queue.cache().empty())
     return std::nullopt;
   auto message = queue.take_front();
   const auto result = actor.activate(context, *message);

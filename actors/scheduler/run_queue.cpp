@@ -71,7 +71,6 @@ bool run_queue::offer(caf::resumable* job, caf::scheduler::abstract_coordinator&
   if (refuses_offers_ || waiting_.size() >= limits_.waiting || !may_run(*job))
     return false;
   start_clock();
-  waiting_.reserve(limits_.waiting);
   waiting_.push_back({job, &fallback});
   return true;
 }

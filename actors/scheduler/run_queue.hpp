@@ -2,6 +2,7 @@
 
 #include "actors/scheduler/opt_in.hpp"
 
+#include <boost/container/small_vector.hpp>
 #include <caf/execution_unit.hpp>
 #include <caf/fwd.hpp>
 #include <caf/resumable.hpp>
@@ -9,7 +10,6 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
-#include <vector>
 
 namespace troupe::inlining {
 
@@ -103,7 +103,7 @@ private:
   thread_kind kind_;
   limits limits_;
   /// The first one is running, or runs next. Each holds a reference to its job.
-  std::vector<waiting_job> waiting_;
+  boost::container::small_vector<waiting_job, limits{}.waiting> waiting_;
   unsigned steps_ = 0;
   std::optional<std::chrono::steady_clock::time_point> deadline_;
   bool refuses_offers_ = false;

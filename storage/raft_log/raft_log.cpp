@@ -184,10 +184,13 @@ void raft_log::write_batch(std::span<const log_group> groups) {
   batch_writer writer{buffer_.obtain(plain_bytes), current.stamp(), number};
   // No batch takes less than a block.
   const bool compresses = plain_bytes > block_bytes && current.format() > plain_raft_log_format;
+  const auto old_padding = std::exchange(padding_from_, SIZE_MAX);
   stage(groups, writer, compresses ? &compressor_ : nullptr);
   if (std::ranges::any_of(groups, [](const log_group& group) { return group.state.has_value(); }))
     writer.add(state_);
-  auto blocks = writer.finish(newest_, last());
+  auto blocks = writer.finish(newest_, last(), plain_bytes > block_bytes ? SIZE_MAX : old_padding);
+  if (plain_bytes <= block_bytes)
+    padding_from_ = writer.position();
   current.write_batch(blocks);
   newest_ = highest_ = number;
   position_ += blocks.size();
@@ -295,6 +298,7 @@ void raft_log::start_segment() {
   lacks_room_ = false;
   auto storage = is_ready ? std::move(next_file_) : take_file(path);
   auto block = buffer_.obtain(block_bytes);
+  padding_from_ = SIZE_MAX;
   encode_segment_header(block, number, description);
   storage->write_durable(0, block);
   if (!is_ready)

@@ -252,6 +252,8 @@ private:
   std::uint64_t position_ = 0;
   bool closed_ = true;
   block_buffer buffer_;
+  /// After a batch of one block: where its padding begins in `buffer_`.
+  std::size_t padding_from_ = SIZE_MAX;
   batch_compressor compressor_;
   /// Why the log is done; empty while it is not.
   std::string failure_;

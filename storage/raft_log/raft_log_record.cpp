@@ -293,7 +293,8 @@ void batch_writer::seal(std::size_t begin) {
   ++records_;
 }
 
-std::span<const std::byte> batch_writer::finish(batch_number previous, entry_id last) {
+std::span<const std::byte> batch_writer::finish(batch_number previous, entry_id last,
+                                                std::size_t zero_from) {
   auto first = bytes_.first(batch_record_bytes);
   put_header(first, stamp_, number_, record_type::batch, last);
   put(first, at_body, previous.value);
@@ -302,7 +303,8 @@ std::span<const std::byte> batch_writer::finish(batch_number previous, entry_id 
   put(first, at_body + 20, digest_);
   put_checksum(first, stamp_.seed);
   auto padded = bytes_.first(round_up_to_block(position_));
-  std::fill(padded.begin() + static_cast<std::ptrdiff_t>(position_), padded.end(), std::byte{});
+  std::ranges::fill(
+    padded.first(std::clamp(zero_from, position_, padded.size())).subspan(position_), std::byte{});
   return padded;
 }
 

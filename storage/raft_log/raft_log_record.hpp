@@ -154,7 +154,9 @@ public:
 
   /// Completes the batch and pads it with zeros to whole blocks, for which `bytes` has room too.
   /// `last` is the log's last entry after it. @returns the bytes to write.
-  std::span<const std::byte> finish(batch_number previous, entry_id last);
+  /// @param zero_from the position from which `bytes` are zeros already.
+  std::span<const std::byte> finish(batch_number previous, entry_id last,
+                                    std::size_t zero_from = SIZE_MAX);
 
 private:
   void seal(std::size_t begin);

@@ -125,8 +125,9 @@ std::optional<segment_description> read_segment_header(const file& from, const s
 }
 
 std::optional<stored_batch> read_batch(const file& from, std::uint64_t offset,
-                                       const record_stamp& stamp) {
+                                       const record_stamp& stamp, std::vector<std::byte> buffer) {
   stored_batch result;
+  result.bytes = std::move(buffer);
   result.bytes.resize(block_bytes);
   result.bytes.resize(from.read(offset, result.bytes));
   auto frame = decode_batch_frame(result.bytes, stamp);

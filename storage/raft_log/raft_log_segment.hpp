@@ -52,8 +52,10 @@ struct stored_batch {
 
 /// The batch that starts at `offset`; empty if there is no whole and sound one. What is allocated
 /// is bounded by the size of the file.
+/// @param buffer the bytes of an earlier batch, whose memory is reused.
 std::optional<stored_batch> read_batch(const file& from, std::uint64_t offset,
-                                       const record_stamp& stamp);
+                                       const record_stamp& stamp,
+                                       std::vector<std::byte> buffer = {});
 
 /// One file of the log, open. Knows where its next batch goes.
 class log_segment {

@@ -12,6 +12,7 @@
 #include <memory>
 #include <optional>
 #include <span>
+#include <utility>
 
 namespace troupe::storage {
 
@@ -35,7 +36,7 @@ public:
       : expected_(std::move(expected)), content_(std::move(content)) {}
 
   bool operator()(std::int64_t& budget) {
-    std::vector<std::byte> piece(std::size_t{256} << 10);
+    std::vector<std::byte> piece(std::min<std::uint64_t>(expected_.bytes, 256 << 10));
     for (; offset_ < expected_.bytes; offset_ += piece.size()) {
       if (budget <= 0)
         return false;
@@ -74,15 +75,16 @@ public:
   }
 
   bool operator()(std::int64_t& budget) {
-    while (stamp_ && (!next_ || next_->previous != newest_)) {
+    for (std::vector<std::byte> buffer; stamp_ && (!next_ || next_->previous != newest_);) {
       if (budget <= 0)
         return false;
-      const auto batch = read_batch(*content_, offset_, *stamp_);
+      auto batch = read_batch(*content_, offset_, *stamp_, std::exchange(buffer, {}));
       if (!batch || batch->frame.previous != newest_)
         return check_end(*stamp_);
       newest_ = batch->frame.number;
       offset_ += batch->bytes.size();
       budget -= static_cast<std::int64_t>(batch->bytes.size());
+      buffer = std::move(batch->bytes);
     }
     return true;
   }

@@ -11,10 +11,10 @@ if(NOT TROUPE_SANITIZE AND NOT CMAKE_CROSSCOMPILING)
   add_library(stopped_clock MODULE stopped_clock.cpp)
   target_compile_options(stopped_clock PRIVATE ${TROUPE_WARNINGS})
   target_link_libraries(stopped_clock PRIVATE ${CMAKE_DL_LIBS})
-  troupe_python_test(call_budget SCRIPT call_cost
-    ARGUMENTS --server $<TARGET_FILE:troupe> --load $<TARGET_FILE:troupe-bench>
-      --stopped-clock $<TARGET_FILE:stopped_clock> --calls 50 --check
-    LABELS release TIMEOUT 900)
+  set(check --server $<TARGET_FILE:troupe> --load $<TARGET_FILE:troupe-bench>
+    --stopped-clock $<TARGET_FILE:stopped_clock> --check)
+  troupe_python_test(call_budget SCRIPT call_cost ARGUMENTS ${check} --members 1 --calls 1000 COST 30)
+  troupe_python_test(call_budget_cluster SCRIPT call_cost ARGUMENTS ${check} --members 3 --calls 50 LABELS release TIMEOUT 900)
 endif()
 
 # Smoke tests: the scripts run and their correctness checks pass. They judge no figure.
@@ -24,9 +24,11 @@ set(programs --server $<TARGET_FILE:troupe> --load $<TARGET_FILE:troupe-bench>)
 troupe_python_test(compare_etcd_short SCRIPT compare_etcd
   ARGUMENTS ${programs} --floor $<TARGET_FILE:put_floor> --short --results ${CMAKE_CURRENT_BINARY_DIR}/compare_etcd.json
   LABELS long TIMEOUT 1200)
-troupe_python_test(cost_judge_self_test SCRIPT cost_test.py ARGUMENTS $<TARGET_FILE:troupe> $<TARGET_FILE:troupe-bench>
-  LABELS long)
-troupe_python_test(cost_judge_short SCRIPT cost_judge ARGUMENTS ${programs} --seeds 1-2 --shrink 10 LABELS long)
+troupe_python_test(cost_judge_self_test SCRIPT cost_test.py
+  ARGUMENTS $<TARGET_FILE:troupe> $<TARGET_FILE:troupe-bench> $<TARGET_FILE:troupectl> LABELS long)
+troupe_python_test(cost_judge_short SCRIPT cost_judge
+  ARGUMENTS ${programs} --ctl $<TARGET_FILE:troupectl> --seeds 1-2 --shrink 10 LABELS long)
+troupe_python_test(stress_short SCRIPT stress ARGUMENTS ${programs} --ctl $<TARGET_FILE:troupectl> --shrink 10 LABELS long)
 troupe_python_test(soak SCRIPT soak ARGUMENTS ${programs} LABELS long TIMEOUT 1800)
 troupe_python_test(compare_etcd_self_test SCRIPT matrix_test.py LABELS long)
 troupe_python_test(large_keyspace_short SCRIPT large_keyspace

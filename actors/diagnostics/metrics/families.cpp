@@ -55,7 +55,8 @@ void write_raft(const node_counters& from, family_writer& to) {
   to.counter("etcd_server_leader_changes_seen_total", "The number of leader changes seen.",
              raft.leader_changes.value());
   to.gauge("etcd_server_proposals_committed_total",
-           "The total number of consensus proposals committed.", number(raft.committed_index));
+           "The total number of consensus proposals committed.",
+           std::max(number(raft.committed_index), number(from.apply.applied_index)));
   to.gauge("etcd_server_proposals_applied_total",
            "The total number of consensus proposals applied.", number(from.apply.applied_index));
   to.gauge("etcd_server_proposals_pending", "The current number of pending proposals to commit.",

@@ -223,7 +223,8 @@ status_report_v1 node_metrics::status() const {
                                                  : static_cast<raft_role>(from.raft.role.value()),
           .term = {number(from.raft.term)},
           .leader = {number(from.raft.leader)},
-          .commit = {number(from.raft.committed_index)},
+          // Raft reports its index once per tick.
+          .commit = {std::max(number(from.raft.committed_index), number(from.apply.applied_index))},
           .applied = {number(from.apply.applied_index)},
           .db_bytes = sizes.bytes.value_or(0),
           .db_bytes_in_use = sizes.bytes_in_use.value_or(0),

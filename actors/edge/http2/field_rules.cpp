@@ -36,12 +36,12 @@ field_rules::verdict field_rules::on(std::string_view name, std::string_view val
   if (name.starts_with(':'))
     return on_pseudo(name, value);
   regular_ = true;
-  if (std::ranges::any_of(name, is_upper)
+  const bool is_name = nghttp2_check_header_name(bytes(name), name.size()) != 0;
+  if ((!is_name && std::ranges::any_of(name, is_upper))
       || std::ranges::find(connection_fields, name) != connection_fields.end()
       || (name == "te" && value != "trailers"))
     return verdict::malformed;
-  bool readable = nghttp2_check_header_name(bytes(name), name.size()) != 0 && is_value(value);
-  return readable ? verdict::good : verdict::ignored;
+  return is_name && is_value(value) ? verdict::good : verdict::ignored;
 }
 
 field_rules::verdict field_rules::on_pseudo(std::string_view name, std::string_view value) {

@@ -24,15 +24,18 @@ public:
   };
 
   void add(std::string_view name, std::uint64_t amount) {
-    const auto hash = std::hash<std::string_view>{}(name);
-    auto slot = position_of(hash, hashes_);
-    if (slot == capacity) {
-      slot = position_of(std::ranges::min(bounds_), bounds_);
-      hashes_[slot] = hash;
+    const auto tag = static_cast<char>(std::hash<std::string_view>{}(name));
+    auto slot = tags_.find(tag);
+    while (slot != std::string::npos && entries_[slot].name != name)
+      slot = tags_.find(tag, slot + 1);
+    if (slot == std::string::npos && tags_.size() == capacity) {
+      slot = static_cast<std::size_t>(std::ranges::min_element(bounds_) - bounds_.begin());
+      tags_[slot] = tag;
       entries_[slot].name = name;
       entries_[slot].amount = 0;
-    } else if (slot == hashes_.size()) {
-      hashes_.push_back(hash);
+    } else if (slot == std::string::npos) {
+      slot = tags_.size();
+      tags_.push_back(tag);
       bounds_.push_back(0);
       entries_.push_back({std::string{name}});
     }
@@ -45,13 +48,9 @@ public:
   }
 
 private:
-  static std::size_t position_of(std::uint64_t value, const std::vector<std::uint64_t>& all) {
-    return static_cast<std::size_t>(std::find(all.begin(), all.end(), value) - all.begin());
-  }
-
   // Parallel arrays keep the linear searches within a few cache lines.
-  /// Names with the same hash share an entry.
-  std::vector<std::uint64_t> hashes_;
+  /// One byte of each name's hash.
+  std::string tags_;
   /// Upper bounds: a name inherits the bound of the one that it replaces.
   std::vector<std::uint64_t> bounds_;
   std::vector<entry> entries_;
