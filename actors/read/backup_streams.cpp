@@ -54,7 +54,7 @@ std::optional<rpc_answer> backup_streams::start(const read_context& context, con
     return std::nullopt;
   }
   backup_stream stream{std::move(writer), expected_bytes, stream_part_bytes,
-                       std::string{etcd_cluster_version}};
+                       std::string{etcd_snapshot_version}};
   open_backup backup{std::move(stream), now, now};
   auto first = next_part(context, call.call, backup);
   if (!first.ends)
@@ -72,7 +72,7 @@ std::vector<rpc_answer> backup_streams::on_converted(const read_context& context
     return {};
   if (!result.failure) {
     backup->second.stream.emplace(result.file, stream_part_bytes,
-                                  std::string{etcd_cluster_version});
+                                  std::string{etcd_snapshot_version});
     return on(context, {.call = call}, now);
   }
   backups_.erase(backup);

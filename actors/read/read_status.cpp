@@ -20,7 +20,7 @@ std::string text_of(const record::AlarmRecord& alarm) {
   if (alarm.member_id() != 0)
     text += "memberID:" + std::to_string(alarm.member_id()) + " ";
   const auto& name = etcdserverpb::AlarmType_Name(alarm.alarm());
-  return text + "alarm:" + (name.empty() ? std::to_string(alarm.alarm()) : name) + " ";
+  return text + "alarm:" + (name.empty() ? std::to_string(alarm.alarm()) : name);
 }
 
 } // namespace
@@ -79,7 +79,7 @@ rpc_answer answer_status(const read_context& context, const read_call& call,
   response.set_dbsizequota(context.identity.quota_bytes);
   response.set_leader(context.raft.leader.value);
   response.set_raftterm(context.raft.term.value);
-  response.set_raftindex(context.raft.commit.value);
+  response.set_raftindex(std::max(context.raft.commit, context.applied).value);
   response.set_raftappliedindex(context.applied.value);
   // The Raft role applies until the member's own record is stored.
   response.set_islearner(context.raft.role == raft_role::learner);

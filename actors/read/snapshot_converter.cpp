@@ -36,7 +36,7 @@ public:
     const auto report = etcd::write_snapshot(reader, output,
                                              {.on_progress = [this](auto...) { check_continue(); },
                                               .sort_buffer_bytes = conversion_sort_bytes,
-                                              .storage_version = etcd_cluster_version});
+                                              .storage_version = etcd_snapshot_version});
     if (report.content.v2_nodes > 0)
       log::warn("a snapshot in etcd's format omits the data of the v2 API",
                 {{"v2-nodes", report.content.v2_nodes}});

@@ -1,6 +1,5 @@
 #include "storage/requests/downgrade.hpp"
 
-#include "messages/ensure.hpp"
 #include "messages/proto/record.pb.h"
 #include "messages/version.hpp"
 
@@ -29,7 +28,8 @@ errc apply(mvcc::store& store, const etcdserverpb::DowngradeRequest& request,
     if (under_way)
       return errc::downgrade_in_progress;
     record::DowngradeRecord record;
-    record.set_target_version(std::string{etcd_downgrade_version});
+    // Only its presence counts. Members of all releases must store the same bytes.
+    record.set_target_version("3.5.0");
     store.put(family::meta, downgrade_key, record.SerializeAsString());
   } else if (under_way) {
     store.erase(family::meta, downgrade_key);
@@ -48,11 +48,7 @@ errc validate_downgrade(const storage::read_view& view, etcdserverpb::DowngradeR
 
 std::string downgrade_target(const storage::read_view& view) {
   std::string bytes;
-  if (!view.get(family::meta, downgrade_key, bytes))
-    return {};
-  record::DowngradeRecord record;
-  ensure(record.ParseFromString(bytes), "a stored downgrade record is well formed");
-  return record.target_version();
+  return std::string{view.get(family::meta, downgrade_key, bytes) ? etcd_downgrade_version : ""};
 }
 
 } // namespace troupe::apply

@@ -17,9 +17,8 @@ struct parse_result {
   std::string detail;
 };
 
-/// Reads a client's bytes into `message`. Refuses what etcd refuses, with etcd's words: also a
-/// known field in an encoding of another type, which protobuf's own parser takes for an unknown
-/// field.
+/// Reads a client's bytes into `message`. As in etcd 3.7, a known field with the wire type of
+/// another counts as an unknown field.
 /// @returns malformed_message, or too_many_ops if the nesting is deeper than max_message_depth, as
 /// only transactions can be; `message` is then unspecified.
 parse_result parse(google::protobuf::Message& message, std::string_view bytes);

@@ -4,6 +4,7 @@ permits.
 
 import itertools
 import pathlib
+import re
 from fnmatch import fnmatchcase
 from typing import NamedTuple
 
@@ -216,7 +217,8 @@ class Comparison:
                 message.alarms.sort(key=lambda alarm: (alarm.alarm, alarm.memberID))
         if type(left).__name__ == "StatusResponse":
             for message in (left, right):
-                message.errors.sort()  # alarms come in the order of a Go map
+                # Alarms come in the order of a Go map, and their blanks differ by build.
+                message.errors[:] = sorted(" ".join(each.split()) for each in message.errors)
         unknown = [_has_unknown_fields(message) for message in (left, right)]
         found = _diff("has unknown fields", *unknown) + _diff("", _tree(left), _tree(right))
         return self.not_allowed(found)
@@ -272,7 +274,9 @@ class Comparison:
 
 
 def _status(answer):
-    return f"{answer.code} {answer.text}" if not answer.ok else "OK"
+    """The words of the protobuf parser differ by release, and in 3.7 even by build."""
+    text = re.sub(r"(?s)(error unmarshalling request): .*", r"\1", answer.text)
+    return f"{answer.code} {text}" if not answer.ok else "OK"
 
 
 def _has_unknown_fields(message):

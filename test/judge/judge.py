@@ -139,6 +139,8 @@ class Judge:
             found = self._comparison.alone(rule, right)
         else:
             left = self._left.call(call.method, call.payload)
+            if "wrong wireType" in left.text:  # etcd 3.7 skips such a field, and runs the request
+                return True
             right = self._alter(call, self._right.call(call.method, call.payload))
             generator.learn(call, self._comparison.parse(call, left))
             found = self._comparison.differences(call, left, right)

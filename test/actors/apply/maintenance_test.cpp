@@ -339,7 +339,7 @@ TEST_F(maintenance_test, downgrade_is_enabled_once_and_cancelled) {
   auto answer = enable();
   DowngradeResponse response;
   ASSERT_TRUE(response.ParseFromString(std::string{answer.message.view()}));
-  EXPECT_EQ(response.version(), "3.6");
+  EXPECT_EQ(response.version(), "3.7");
   EXPECT_EQ(response.header().member_id(), us.member.value);
   EXPECT_EQ(enable().error, errc::downgrade_in_progress);
   EXPECT_EQ(cancel().error, errc::none);

@@ -393,8 +393,8 @@ TEST_F(read_core_test, alarms_are_listed_and_told_by_status) {
   read({{{.stream = 1}, rpc_method::maintenance_status, {}}});
   etcdserverpb::StatusResponse status;
   ASSERT_TRUE(status.ParseFromString(std::string{portions.at(0).at(0).message.view()}));
-  EXPECT_THAT(status.errors(), ElementsAre("etcdserver: no leader", "alarm:NOSPACE ",
-                                           "memberID:5 alarm:CORRUPT ", "memberID:5 alarm:9 "));
+  EXPECT_THAT(status.errors(), ElementsAre("etcdserver: no leader", "alarm:NOSPACE",
+                                           "memberID:5 alarm:CORRUPT", "memberID:5 alarm:9"));
   EXPECT_GT(status.dbsize(), 0) << "also before the first flush";
   EXPECT_GT(status.dbsizeinuse(), 0);
   EXPECT_TRUE(status.has_downgradeinfo());
@@ -446,7 +446,7 @@ TEST_F(read_core_test, downgrade_under_way_is_shown_and_refuses_the_next) {
   etcdserverpb::StatusResponse status;
   ASSERT_TRUE(status.ParseFromString(std::string{portions.at(0).at(0).message.view()}));
   EXPECT_TRUE(status.downgradeinfo().enabled());
-  EXPECT_EQ(status.downgradeinfo().targetversion(), "3.5.0");
+  EXPECT_EQ(status.downgradeinfo().targetversion(), "3.6.0");
 }
 
 } // namespace

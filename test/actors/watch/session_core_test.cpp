@@ -248,7 +248,9 @@ TEST_F(session, what_is_no_request_ends_the_stream) {
   ASSERT_EQ(answers().size(), 1u);
   EXPECT_TRUE(answers()[0].ends);
   EXPECT_EQ(answers()[0].error, errc::malformed_message);
-  EXPECT_EQ(answers()[0].detail, "grpc: failed to unmarshal the received message: unexpected EOF");
+  EXPECT_EQ(
+    answers()[0].detail,
+    "grpc: failed to unmarshal the received message: proto: cannot parse invalid wire-format data");
   EXPECT_TRUE(out.over);
   EXPECT_TRUE(take<end_watches>());
 }

@@ -139,7 +139,7 @@ class FullQuota(Running):
     def check_full(self, keys):
         status = self.done("Maintenance/Status", API.StatusRequest())
         member = status.header.member_id
-        self.assertEqual(list(status.errors), [f"memberID:{member} alarm:NOSPACE "])
+        self.assertEqual(list(status.errors), [f"memberID:{member} alarm:NOSPACE"])
         self.assertEqual(status.dbSizeQuota, QUOTA)
         self.assertEqual(self.alarms(), [(member, API.NOSPACE)])
         txn = API.TxnRequest()
@@ -173,7 +173,7 @@ class Whole(Running):
         after = self.done("Maintenance/Status", API.StatusRequest())
         self.assertGreater(after.dbSize - before.dbSize, 20 * VALUE_BYTES * 9 // 10)
         self.assertLessEqual(after.dbSizeInUse, after.dbSize)
-        self.assertEqual((after.version, after.storageVersion), ("3.6.14", "3.6.0"))
+        self.assertEqual((after.version, after.storageVersion), ("3.7.1", "3.7.0"))
         self.assertEqual(after.leader, after.header.member_id)
         # The member's own entries may be on their way.
         self.assertGreaterEqual(after.raftIndex, after.raftAppliedIndex)
@@ -234,20 +234,20 @@ class Whole(Running):
         def ask(action, version=""):
             return API.DowngradeRequest(action=action, version=version)
 
-        self.assertEqual(self.done("Maintenance/Downgrade", ask(actions.VALIDATE, "3.5")).version, "3.6")
+        self.assertEqual(self.done("Maintenance/Downgrade", ask(actions.VALIDATE, "3.6")).version, "3.7")
         self.assertEqual(
-            self.refused("Maintenance/Downgrade", ask(actions.VALIDATE, "3.4")),
+            self.refused("Maintenance/Downgrade", ask(actions.VALIDATE, "3.5")),
             "etcdserver: invalid downgrade target version",
         )
-        self.assertEqual(self.done("Maintenance/Downgrade", ask(actions.ENABLE, "3.5.0")).version, "3.6")
+        self.assertEqual(self.done("Maintenance/Downgrade", ask(actions.ENABLE, "3.6.0")).version, "3.7")
         self.restart()
         status = self.done("Maintenance/Status", API.StatusRequest())
         self.assertTrue(status.downgradeInfo.enabled)
-        self.assertEqual(status.downgradeInfo.targetVersion, "3.5.0")
-        self.assertEqual(status.storageVersion, "3.6.0")
+        self.assertEqual(status.downgradeInfo.targetVersion, "3.6.0")
+        self.assertEqual(status.storageVersion, "3.7.0")
         for action in (actions.VALIDATE, actions.ENABLE):
             self.assertEqual(
-                self.refused("Maintenance/Downgrade", ask(action, "3.5")),
+                self.refused("Maintenance/Downgrade", ask(action, "3.6")),
                 "etcdserver: cluster has a downgrade job in progress",
             )
         for _ in range(2):

@@ -37,7 +37,7 @@ class Refusals(unittest.TestCase):
     def test_version_goes_to_stdout(self):
         result = run("--version")
         self.assertEqual(result.returncode, 0)
-        self.assertEqual(result.stdout.splitlines()[0], "etcd Version: 3.6.14")
+        self.assertEqual(result.stdout.splitlines()[0], "etcd Version: 3.7.1")
         self.assertRegex(result.stdout, r"(?m)^Git SHA: \w+")
         self.assertRegex(result.stdout, r"(?m)^CAF Version: \d+\.\d+\.\d+$")
         self.assertRegex(result.stdout, r"(?m)^RocksDB Version: \d+\.\d+\.\d+$")
@@ -116,7 +116,7 @@ class Running(unittest.TestCase):
         by_message = {line["msg"]: line for line in lines}
         self.assertEqual(by_message["these flags have no effect"]["flags"],
                          ["max-wals"])
-        self.assertEqual(by_message["starting an etcd server"]["etcd-version"], "3.6.14")
+        self.assertEqual(by_message["starting an etcd server"]["etcd-version"], "3.7.1")
         serving = by_message["serving client traffic insecurely; this is strongly discouraged!"]
         self.assertEqual((serving["traffic"], serving["address"]), ("grpc+http", server.address))
 

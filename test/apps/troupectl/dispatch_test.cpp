@@ -130,7 +130,7 @@ TEST(Run, HelpListsEveryCommandUnderAJob) {
 
 TEST(Run, VersionNamesTroupesReleaseUnlessCalledAsEtcdctl) {
   EXPECT_THAT(call("troupectl", {"version"}).out, HasSubstr("\nTroupe version: 0."));
-  EXPECT_TRUE(call("etcdctl", {"version"}).out.ends_with("\nAPI version: 3.6\n"));
+  EXPECT_TRUE(call("etcdctl", {"version"}).out.ends_with("\nAPI version: 3.7\n"));
 }
 
 TEST(Run, EveryCommandHasHelpWithExamplesAndKeepsToTheTable) {

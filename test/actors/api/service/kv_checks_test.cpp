@@ -357,9 +357,9 @@ TEST(kv_checks, downgrade_is_to_the_release_before) {
     request.set_version(version);
     return check(request);
   };
-  for (auto good : {"3.5", "3.5.0", "3.5.33", "3.5.0-rc.1", "3.5.0+meta"})
+  for (auto good : {"3.6", "3.6.0", "3.6.33", "3.6.0-rc.1", "3.6.0+meta"})
     EXPECT_EQ(verdict(good), errc::none) << good;
-  for (auto other : {"3.6", "3.4", "3.7.0", "2.5", "4.5.1"})
+  for (auto other : {"3.7", "3.5", "3.8.0", "2.6", "4.6.1"})
     EXPECT_EQ(verdict(other), errc::invalid_downgrade_target) << other;
   for (auto bad :
        {"", "3", "v3.5", "3.", "3.5.", "3.5.x", "3.5-rc.1", "3.5.0.1", ".5", "3.99999999999"})

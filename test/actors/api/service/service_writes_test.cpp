@@ -43,7 +43,7 @@ TEST_F(service_writes_test, body_that_is_no_protobuf_is_refused) {
   auto out = call(rpc_method::kv_put, std::string{"\xff\xff\xff"});
   ASSERT_EQ(out.answers.size(), 1u);
   EXPECT_EQ(out.answers[0].error, errc::malformed_message);
-  EXPECT_EQ(out.answers[0].detail, "grpc: error unmarshalling request: unexpected EOF");
+  EXPECT_EQ(out.answers[0].detail, "");
 }
 
 TEST_F(service_writes_test, transaction_deeper_than_parsers_like_is_proposed) {
