@@ -155,10 +155,10 @@ void http2_lifetime::reject_grpc_client() {
 bool http2_lifetime::is_finished() const {
   if (broken_)
     return true;
-  if (nghttp2_session_want_write(context_.session) != 0)
-    return false;
-  return closing_ || nghttp2_session_want_read(context_.session) == 0
-         || (context_.draining == drain_phase::final_notice && context_.streams.all().empty());
+  const bool ends =
+    closing_ || nghttp2_session_want_read(context_.session) == 0
+    || (context_.draining == drain_phase::final_notice && context_.streams.all().empty());
+  return ends && nghttp2_session_want_write(context_.session) == 0;
 }
 
 } // namespace troupe

@@ -26,7 +26,7 @@ constexpr std::chrono::seconds load_period{60};
 constexpr std::size_t max_load_name_bytes = 128;
 
 /// The sampling rate halves after each so many records of a window, down to 1 in 256.
-constexpr std::uint64_t records_per_halving = 256;
+constexpr std::uint64_t records_per_halving = 128;
 constexpr std::uint64_t max_halvings = 8;
 
 /// A subprefix gets its own entry from this share of its prefix on.

@@ -29,7 +29,7 @@ public:
     while (slot != std::string::npos && entries_[slot].name != name)
       slot = tags_.find(tag, slot + 1);
     if (slot == std::string::npos && tags_.size() == capacity) {
-      slot = static_cast<std::size_t>(std::ranges::min_element(bounds_) - bounds_.begin());
+      slot = lightest_slot();
       tags_[slot] = tag;
       entries_[slot].name = name;
       entries_[slot].amount = 0;
@@ -48,6 +48,18 @@ public:
   }
 
 private:
+  /// Bounds only grow, so one that equals the last minimum is still minimal.
+  std::size_t lightest_slot() {
+    auto found = std::find(bounds_.begin() + last_lightest_, bounds_.end(), last_minimum_);
+    if (found == bounds_.end())
+      found = std::ranges::min_element(bounds_);
+    last_minimum_ = *found;
+    last_lightest_ = found - bounds_.begin();
+    return static_cast<std::size_t>(last_lightest_);
+  }
+
+  std::uint64_t last_minimum_ = 0;
+  std::ptrdiff_t last_lightest_ = 0;
   // Parallel arrays keep the linear searches within a few cache lines.
   /// One byte of each name's hash.
   std::string tags_;
