@@ -303,7 +303,7 @@ class Running(unittest.TestCase):
             page = caller.page("/metrics")[1].decode()
         gates = dict(re.findall(r'^etcd_server_feature_enabled{name="(\w+)",stage="[A-Z]+"} (\d)$', page, re.M))
         self.assertEqual((gates["InitialCorruptCheck"], gates["PriorityRequest"]), ("1", "0"))
-        manual = (pathlib.Path(__file__).resolve().parents[3] / "docs/operate/configuration.md").read_text()
+        manual = (pathlib.Path(__file__).resolve().parents[3] / "docs/reference/setup.md").read_text()
         documented = "".join(re.findall(r"^\|([^|]*)\| (?:alpha|beta) \|", manual, re.M))
         self.assertEqual(set(gates), set(re.findall(r"\w+", documented)))
         self.assertRegex(page, r'\netcd_network_known_peers{Local="(\w+)",Remote="\1"} 1\n')
