@@ -1,4 +1,4 @@
-// The rules of "How a call moves" in docs/develop/clients.md.
+// The rules of "How a call moves" in docs/reference/programming.md.
 
 #include "actors/edge/protocol/client_failover.hpp"
 #include "test/actors/edge/conversation.hpp"

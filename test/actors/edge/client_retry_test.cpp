@@ -1,4 +1,4 @@
-// The rules of "Errors and retries" in docs/develop/clients.md.
+// The rules of "Statuses and retries" in docs/reference/programming.md.
 
 #include "actors/grpc/status_table.hpp"
 #include "test/actors/edge/conversation.hpp"

@@ -3,7 +3,8 @@
 Usage: matrix_test.py TROUPE SLOW_SYNCS DRIVER [BUILD_DIRECTORY]
 
 Without BUILD_DIRECTORY it runs a sample: the installed libraries beside a member that is cut off or hung. With it, it
-builds all libraries there, runs every event on etcd too (ETCD_BIN), and prints the tables of docs/develop/clients.md.
+builds all libraries there, runs every event on etcd too (ETCD_BIN), and prints the tables of docs/develop/clients.md
+and docs/reference/programming.md.
 """
 
 import os
