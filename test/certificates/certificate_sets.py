@@ -27,7 +27,7 @@ class Set:
     etcd: str
     chain: list[Certificate]
     trusted: list[Certificate] | None = None  # by default, the issuer of the chain's last certificate
-    # The differences from etcd. docs/start/compatibility.md lists them.
+    # The differences from etcd. docs/reference/differences.md lists them.
     extra: str = ""  # places where Troupe accepts more
     lacking: str = ""  # places where Troupe accepts less
     reason: str = ""  # part of Troupe's log line for a refusal
