@@ -94,11 +94,11 @@ class Session(unittest.TestCase):
         relay = Relay(TROUPE, self.directory / port, [replace_ports(endpoints, self.ports)], flags)
         self.ports[int(port)] = int(self.servers.enter_context(relay).address.split(":")[1])
 
-    def start_cluster(self, size):
+    def start_cluster(self, size, flags):
         self.servers.close()
         self.ports = free_cluster_ports()
         script = subprocess.Popen(
-            [*DIE_WITH_PARENT, ROOT / "deploy/cluster", size],
+            [*DIE_WITH_PARENT, ROOT / "deploy/cluster", size, *flags],
             cwd=self.directory,
             env={**self.environment, "PORT": str(self.ports[2379]), "PROGRAM": TROUPE},
             stdout=subprocess.DEVNULL,
@@ -167,8 +167,8 @@ class Session(unittest.TestCase):
                     match line.partition("#")[0].split():
                         case ["./deploy/run", *flags]:
                             self.start_node(flags)
-                        case ["./deploy/cluster", size]:
-                            self.start_cluster(size)
+                        case ["./deploy/cluster", size, *flags]:
+                            self.start_cluster(size, flags)
                         case ["troupe", "relay", "--endpoints", endpoints, "--listen-client-urls", url, *flags]:
                             self.start_relay(endpoints, url, flags)
                         case ["troupe", "--name=default", *flags]:
@@ -229,6 +229,10 @@ class Session(unittest.TestCase):
 
     def test_v2(self):
         self.assertEqual(self.run_page("docs/develop/v2.md"), 4)
+
+    def test_json(self):
+        self.environment["PATH"] = f"{pathlib.Path(TROUPECTL).parent}:{self.environment['PATH']}"
+        self.assertEqual(self.run_page("docs/develop/json.md"), 8)
 
     def test_only_variable_text_may_differ(self):
         shown = ["lease 286a4d2b21547609 {...} TTL(60s)"]
