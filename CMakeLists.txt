@@ -1,5 +1,5 @@
 cmake_minimum_required(VERSION 4.4)
-project(troupe VERSION 0.6.0 LANGUAGES CXX
+project(troupe VERSION 0.7.0 LANGUAGES CXX
   DESCRIPTION "A distributed, reliable key-value store: a drop-in replacement for etcd, built as actors")
 
 option(TROUPE_TESTS "Build the tests and examples; needs test/packages-unit.txt" OFF)

@@ -1,6 +1,6 @@
 # The image of troupe and troupectl. From the root of the source tree:
 #
-#   docker build -f deploy/Dockerfile -t troupe:0.6.0 .
+#   docker build -f deploy/Dockerfile -t troupe:0.7.0 .
 
 # The Debian image that compiles the programs. The result has its libraries and GCC's, and nothing else of it.
 ARG BASE_IMAGE=debian:12

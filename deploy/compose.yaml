@@ -2,7 +2,7 @@
 name: troupe
 
 x-member: &member
-  image: ${TROUPE_IMAGE:-troupe:0.6.0}
+  image: ${TROUPE_IMAGE:-troupe:0.7.0}
   restart: unless-stopped
   read_only: true
   cap_drop: [ALL]

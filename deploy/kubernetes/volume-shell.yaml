@@ -15,7 +15,7 @@ spec:
     seccompProfile: {type: RuntimeDefault}
   containers:
     - name: shell
-      image: troupe:0.6.0
+      image: troupe:0.7.0
       command: [sleep, infinity]
       workingDir: /volume
       securityContext:

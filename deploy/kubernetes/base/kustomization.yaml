@@ -8,4 +8,4 @@ resources:
   - backup.yaml
 images:
   - name: troupe
-    newTag: 0.6.0
+    newTag: 0.7.0

@@ -6,4 +6,4 @@ resources:
   - deployment.yaml
 images:
   - name: troupe
-    newTag: 0.6.0
+    newTag: 0.7.0

@@ -2,7 +2,7 @@
 spec:
   containers:
     - name: etcd
-      image: troupe:0.6.0
+      image: troupe:0.7.0
       # These follow kubeadm's flags, and let the member survive kubeadm's rollback.
       args: [--data-dir=/var/lib/etcd/member/troupe, --auto-rejoin]
       securityContext:
