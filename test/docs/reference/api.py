@@ -15,7 +15,7 @@ from .sources import ROOT, source
 INTRODUCTION = """\
 The RPCs of the client port. An RPC with a JSON route also takes its request as the body of a `POST`; the route works
 under `/v3beta/` and `/v3alpha/` too. [Errors](errors.md) lists the failures, [Clients](../develop/clients.md) has
-examples, and [Compatibility](../start/compatibility.md) the differences from etcd."""
+examples, and [Differences](differences.md) says where Troupe departs from etcd."""
 ORIGINS = {"troupepb": "Troupe", "grpc": "gRPC", "etcdserverpb": "etcd", "v3lockpb": "etcd", "v3electionpb": "etcd"}
 STREAMS = {"unary": "Unary", "server_stream": "Server stream", "bidi_stream": "Bidirectional stream"}
 # The numbers of the fields of descriptor.proto that hold named elements. They make up the path of a comment.

@@ -10,7 +10,8 @@ from .markdown import code, fenced, link, prose, table
 
 INTRODUCTION = """\
 Every command takes the [global flags](#global-flags), and a flag is shown with its default.
-[troupectl](../operate/troupectl.md) has worked examples, the exit codes and the differences from etcdctl."""
+[troupectl](../operate/troupectl.md) has worked examples and the exit codes, and
+[Setup](setup.md#differences-from-etcdctl) the differences from etcdctl."""
 
 
 def entries(text: str, pattern: str) -> dict[str, str]:

@@ -11,7 +11,8 @@ from .markdown import code, link, prose, table
 from .sources import source
 
 INTRODUCTION = """\
-[Configuration](../operate/configuration.md) explains the syntax of values, the YAML file and precedence. A flag's
+[Configuration](../operate/configuration.md) explains the YAML file and precedence, and
+[Setup](setup.md#values) the syntax of values. A flag's
 environment variable is its name in upper case, with `_` for `-`, after a prefix: `ETCD_` or `TROUPE_` for a member
 (`ETCD_DATA_DIR`), and `TROUPE_RELAY_` for `troupe relay` and `troupe grpc-proxy start`. `--check`, `--help`,
 `--version` and the flags of `troupe gateway start` have none."""
