@@ -110,6 +110,10 @@ def request_properties(call):
         request.lease or request.ignore_value or request.ignore_lease for request in puts
     ):
         properties.add("txn-pre-checks")
+    if any(request.lease and request.ignore_value for request in puts):
+        properties.add("put-pre-checks")
+    if any(request.keys_only for request in ranges):
+        properties.add("keys-only")
     return properties
 
 
@@ -194,13 +198,13 @@ class Comparison:
         if call.message is not None:
             for response in responses:
                 _order_ties(call.message, response)
-        return [
-            difference
-            for difference in self.message_differences(*responses)
-            if not self.allows(
-                f"{call.method} {difference.where}", str(difference.left), str(difference.right)
-            )
-        ]
+        return [each for each in self.message_differences(*responses) if not self._allows_in(call, each)]
+
+    def _allows_in(self, call, difference):
+        what = f"{call.method} {difference.where}"
+        if re.search(r"(^|range\.)kvs\[\d+\]\.lease$", difference.where) and "keys-only" in request_properties(call):
+            what = "lease of keys_only"
+        return self.allows(what, str(difference.left), str(difference.right))
 
     def message_differences(self, left, right):
         """What no rule of class a permits; both are messages of one type."""

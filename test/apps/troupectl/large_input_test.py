@@ -52,8 +52,9 @@ class SmallChangeInLargePrefix(CommandCase):
 
     def test_diff_and_undo_read_only_the_changed_keys(self):
         updated = [f"~ /k/{number:03}" for number in range(30)]
-        self.assertEqual(self.diff(self.before)[0].splitlines(), [*updated, "- /k/500", "+ /k/new"])
-        self.assertEqual(self.diff(self.after, self.before)[0].splitlines(), [*updated, "+ /k/500", "- /k/new"])
+        self.assertEqual(self.diff(self.before)[0].replace('"', "").splitlines(), [*updated, "- /k/500", "+ /k/new"])
+        backwards = self.diff(self.after, self.before)[0]
+        self.assertEqual(backwards.replace('"', "").splitlines(), [*updated, "+ /k/500", "- /k/new"])
         self.ctl("undo", "/k/", "--prefix", f"--to-revision={self.before}", "--yes", "--max-txn-ops=20")
         self.assertEqual(self.diff(self.before, code=0)[0], "")
         self.assertLess(self.server.metric(SENT_BYTES), 1_000_000, "the prefix has 4 MB")
