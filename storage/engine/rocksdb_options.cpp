@@ -183,6 +183,9 @@ rocksdb::ColumnFamilyOptions family_options(std::size_t position, const rocksdb_
     // buffer.
     family.memtable_prefix_bloom_size_ratio = 0.02;
     family.memtable_whole_key_filtering = true;
+    // A read of an old revision steps over this many versions before and after the wanted one, and
+    // then seeks. It must exceed the max_skippable_internal_keys of `visit_known`.
+    family.max_sequential_skip_in_iterations = 5;
   }
   // `data` gets large versions only before format 5.
   if (which == family::data || position == index(value_place::blob)) {

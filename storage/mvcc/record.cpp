@@ -12,7 +12,6 @@ namespace troupe::mvcc {
 
 namespace {
 
-using google::protobuf::io::CodedInputStream;
 using google::protobuf::io::CodedOutputStream;
 using storage::storage_error;
 
@@ -25,17 +24,11 @@ std::uint8_t* put(std::uint8_t* to, std::int64_t number) {
   return CodedOutputStream::WriteVarint64ToArray(static_cast<std::uint64_t>(number), to);
 }
 
-bool take(CodedInputStream& from, std::int64_t& number) {
+bool take(std::string_view& from, std::int64_t& number) {
   std::uint64_t bits = 0;
-  if (!from.ReadVarint64(&bits))
-    return false;
+  const bool is_whole = take_varint(from, bits);
   number = static_cast<std::int64_t>(bits);
-  return true;
-}
-
-CodedInputStream input(std::string_view record) {
-  return CodedInputStream{reinterpret_cast<const std::uint8_t*>(record.data()),
-                          static_cast<int>(record.size())};
+  return is_whole;
 }
 
 void put_big_endian(char* to, std::uint64_t number) {
@@ -102,13 +95,12 @@ std::string_view stamp_of_version(std::string_view record) {
 std::size_t decode_head(std::string_view record, key_head& head) {
   const auto size = record.size();
   take_version_stamp(record);
-  auto from = input(record);
   std::int64_t age = 0;
-  if (!take(from, head.mod_revision) || !take(from, age) || !take(from, head.version)
-      || !take(from, head.lease.value))
+  if (!take(record, head.mod_revision) || !take(record, age) || !take(record, head.version)
+      || !take(record, head.lease.value))
     damaged("a version of a key");
   head.create_revision = head.mod_revision - age;
-  return size - record.size() + static_cast<std::size_t>(from.CurrentPosition());
+  return size - record.size();
 }
 
 key_value to_key_value(std::string_view key, std::string record) {
@@ -120,8 +112,9 @@ key_value to_key_value(std::string_view key, std::string record) {
 
 key_value_view decode_version(std::string_view key, std::string_view record) {
   key_head head;
-  const auto value = record.substr(decode_head(record, head));
   const auto reference = storage::value_reference::decode(record);
+  const auto version = reference ? reference->head : record;
+  const auto value = version.substr(decode_head(version, head));
   return {key,
           value,
           head.create_revision,
@@ -168,15 +161,11 @@ event_record decode_event(std::string_view record) {
     event.key = record;
     return event;
   }
-  auto from = input(record);
-  std::int64_t size = 0;
-  if (!take(from, size) || size <= 0 || static_cast<std::size_t>(size) > record.size())
+  std::uint64_t size = 0;
+  if (!take_varint(record, size) || size == 0 || size > record.size())
     damaged("an event");
-  const auto start = static_cast<std::size_t>(from.CurrentPosition());
-  event.key = record.substr(start, static_cast<std::size_t>(size));
-  if (event.key.size() != static_cast<std::size_t>(size))
-    damaged("an event");
-  event.replaced = record.substr(start + event.key.size());
+  event.key = record.substr(0, size);
+  event.replaced = record.substr(size);
   return event;
 }
 
