@@ -35,8 +35,8 @@ OF_TROUPECTL = {
     "status": ["status", "top --once", "mesh"],
     "quota": ["quota set /command/ --keys=10", "quota list", "quota remove /command/"],
     "snapshot": ["snapshot save {work}/saved", "snapshot status {work}/saved",
-                 "snapshot convert {work}/saved {work}/converted", "snapshot restore {work}/saved --data-dir={work}/restored",
-                 "verify {work}/restored"],
+                 "snapshot convert {work}/saved {work}/converted",
+                 "snapshot restore {work}/saved --data-dir={work}/restored", "verify {work}/restored"],
 }
 
 

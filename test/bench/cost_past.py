@@ -46,7 +46,8 @@ class Group:
     @classmethod
     def draw(cls, rng: random.Random, number: int, share: float) -> Group:
         """`share`: the part of MAX_PUTS and MAX_BYTES that the group may use."""
-        padding, value_bytes = rng.choice([0, 0, 0, 200, 4000]), rng.choice([0, 16, 256, 256, 1000, 4096, 30_000, 100_000])
+        padding = rng.choice([0, 0, 0, 200, 4000])
+        value_bytes = rng.choice([0, 16, 256, 256, 1000, 4096, 30_000, 100_000])
         most = min(MAX_PUTS, MAX_BYTES // (32 + padding + value_bytes)) * share
         puts = log_uniform(rng, most / 8, most)
         versions = rng.choice([1, 1, log_uniform(rng, 1, puts), min(puts, 10)])

@@ -126,7 +126,8 @@ class Trial(contextlib.ExitStack):
         login = [f"--user=root:{password_of('root')}"] * (self.past.users > 0)
         line = [self.program.ctl, f"--endpoints={self.server.address}", "--command-timeout=5m", *login, *words]
         before = children_cpu_seconds()
-        done = subprocess.run(line, input=b"\nput /command value\n\n\n" if words == ("txn",) else b"", capture_output=True)
+        text = b"\nput /command value\n\n\n" if words == ("txn",) else b""
+        done = subprocess.run(line, input=text, capture_output=True)
         self._client_cpu_seconds += children_cpu_seconds() - before
         self._response_bytes += (self.work / "output").write_bytes(done.stdout)
         if done.returncode > (words[0] in ("diff", "status")):  # these report their findings as 1
