@@ -258,7 +258,8 @@ void apply_core::check_quota(std::uint64_t size_bytes, apply_output& out) {
   if (!has_replayed_log())
     return;
   unmeasured_bytes_ = 0;
-  has_room_ = guard_.has_room(size_bytes) && !store_.progress.alarms.no_space;
+  has_room_ =
+    guard_.has_room(size_bytes + (64 * quota_check_bytes)) && !store_.progress.alarms.no_space;
   has_space_reserve_ = guard_.has_reserve(size_bytes);
   const auto propose = [&](member_id member, bool full) {
     record::QuotaAlarm quota;

@@ -87,7 +87,7 @@ CASES = [
     Case("Maintenance/HashKV", ROOT),
     Case("Maintenance/Snapshot", ROOT),
     Case("Maintenance/MoveLeader", ROOT, lambda s: {"targetID": s.member_id}),
-    Case("Maintenance/Downgrade", ROOT, lambda _: {"action": "VALIDATE", "version": "3.5"}),
+    Case("Maintenance/Downgrade", ROOT, lambda _: {"action": "VALIDATE", "version": "3.6"}),
     Case("Auth/AuthEnable", ROOT),
     Case("Auth/AuthDisable", ROOT),
     Case("Auth/AuthStatus", NOTHING),

@@ -75,7 +75,7 @@ class Case(MigrationCase):
 
 class Etcdutl(Case):
     def test_has_only_its_own_commands_and_flags(self):
-        self.assertRegex(self.output(self.link, "version", ETCDCTL_API="2"), r"^etcdutl version: 3\.6\.\d+\nAPI")
+        self.assertRegex(self.output(self.link, "version", ETCDCTL_API="2"), r"^etcdutl version: 3\.7\.\d+\nAPI")
         for arguments in ["--help"], ["completion", "bash"]:
             text = self.output(self.link, *arguments)
             self.assertIn("hashkv", text)

@@ -58,11 +58,13 @@ int avoid_slow_groups(SSL* ssl, int*, void*) {
   constexpr int p256 = 23;
   constexpr int p384 = 24;
   constexpr int p521 = 25;
+  constexpr int post_quantum = 0x11ec;
+  const auto offered = groups_in(TLSEXT_TYPE_supported_groups);
   // Only the first number of a key share is a group.
   const auto share = groups_in(TLSEXT_TYPE_key_share);
   if (SSL_get_max_proto_version(ssl) == TLS1_3_VERSION && !share.empty()
-      && (share.front() == p384 || share.front() == p521)
-      && std::ranges::contains(groups_in(TLSEXT_TYPE_supported_groups), p256))
+      && (share.front() == p384 || share.front() == p521) && std::ranges::contains(offered, p256)
+      && !std::ranges::contains(offered, post_quantum))
     SSL_set1_groups_list(ssl, "P-256");
   return SSL_CLIENT_HELLO_SUCCESS;
 }

@@ -1,10 +1,10 @@
+#include "apps/troupectl/authors/changed_keys.hpp"
 #include "apps/troupectl/authors/revision_time.hpp"
 #include "apps/troupectl/browse/commands.hpp"
 #include "apps/troupectl/command_line/exit.hpp"
 #include "apps/troupectl/progress.hpp"
 #include "apps/troupectl/text/go_json.hpp"
 #include "apps/troupectl/text/go_text.hpp"
-#include "apps/troupectl/transfer/changed_keys.hpp"
 #include "apps/troupectl/transfer/range_difference.hpp"
 
 #include <ostream>

@@ -138,8 +138,7 @@ s3_response s3_http::send(const s3_http_request& request) {
   if (result == CURLE_WRITE_ERROR)
     return {.status = response.status, .error = "response too large"};
   // A multipart upload can fail after its status was sent.
-  if (response.status / 100 != 2
-      || (request.method == "POST" && response.body.find("<Error>") != std::string::npos))
+  if (response.status / 100 != 2 || (request.method == "POST" && response.body.contains("<Error>")))
     response.error = error_code_of(response.body);
   return response;
 }

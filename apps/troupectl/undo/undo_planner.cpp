@@ -1,9 +1,9 @@
 #include "apps/troupectl/undo/undo_planner.hpp"
 
 #include "apps/troupectl/authors/author_text.hpp"
+#include "apps/troupectl/authors/changed_keys.hpp"
 #include "apps/troupectl/authors/revision_time.hpp"
 #include "apps/troupectl/connection/key_request.hpp"
-#include "apps/troupectl/transfer/changed_keys.hpp"
 
 #include <ostream>
 #include <utility>

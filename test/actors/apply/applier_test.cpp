@@ -192,10 +192,10 @@ TEST_F(applier_test, ticks_poll_the_store_only_until_it_is_flushed) {
   commit_put(0);
   run();
   store.flush();
-  tick_at(100ms);
+  tick_at(1100ms);
   run();
   EXPECT_EQ(listener.all<applied>().back().flushed, store.applied());
-  tick_at(2s);
+  tick_at(3s);
   EXPECT_FALSE(step(writer));
 }
 

@@ -185,7 +185,7 @@ class Alarms(Case):
             caller.call("KV/Compact", revision=revision, physical=True)
         ctl(TROUPECTL, [leader, follower], "defrag")
         # Only a client clears an alarm that a client has raised.
-        until(lambda: alarms(leader) == ["memberID:7 alarm:NOSPACE"], lambda: alarms(leader))
+        until(lambda: alarms(leader) == ["memberID:7 alarm:NOSPACE "], lambda: alarms(leader))
 
 
 if __name__ == "__main__":

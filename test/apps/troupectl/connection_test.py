@@ -112,7 +112,7 @@ class Connection(CommandCase):
         self.assertTrue(requests[0].startswith("CONNECT member.test:2379 HTTP/1.1\r\n"), requests)
         self.assertIn(f"Proxy-Authorization: Basic {base64.b64encode(b'user:p@ss').decode()}\r\n", requests[0])
         # This command also reads the metrics page.
-        self.assertIn("runs Troupe", self.through_proxy(address, "downgrade", "validate", "3.5")[1])
+        self.assertIn("runs Troupe", self.through_proxy(address, "downgrade", "validate", "3.6")[1])
 
     def test_failure_of_a_proxy_is_reported_without_its_password(self):
         for cause, address in {

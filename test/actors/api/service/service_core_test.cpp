@@ -79,7 +79,7 @@ TEST_F(service_core_test, alarm_and_downgrade_are_read_or_proposed_by_their_acti
   etcdserverpb::DowngradeRequest downgrade;
   EXPECT_EQ(call(rpc_method::maintenance_downgrade, downgrade).answers.at(0).error,
             errc::wrong_downgrade_version_format);
-  downgrade.set_version("3.5");
+  downgrade.set_version("3.6");
   downgrade.set_action(etcdserverpb::DowngradeRequest::ENABLE);
   out = call(rpc_method::maintenance_downgrade, downgrade);
   ASSERT_EQ(out.to_propose.size(), 1u);

@@ -1,4 +1,4 @@
-#include "apps/troupectl/transfer/changed_keys.hpp"
+#include "apps/troupectl/authors/changed_keys.hpp"
 
 #include "apps/troupectl/authors/log_pages.hpp"
 #include "apps/troupectl/command_line/exit.hpp"
