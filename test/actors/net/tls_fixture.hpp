@@ -21,8 +21,8 @@ public:
       SSL_use_certificate_chain_file(ssl(), own.certificate.c_str());
       SSL_use_PrivateKey_file(ssl(), own.key.c_str(), SSL_FILETYPE_PEM);
     }
-    // With one group the handshake has two flights, whatever openssl.cnf prefers.
-    SSL_set1_groups_list(ssl(), "P-384");
+    // With this order the handshake has two flights, whatever openssl.cnf prefers.
+    SSL_set1_groups_list(ssl(), "X25519:P-256:P-384");
     SSL_set_bio(ssl(), BIO_new(BIO_s_mem()), BIO_new(BIO_s_mem()));
     SSL_set_connect_state(ssl());
   }
