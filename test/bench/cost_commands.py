@@ -32,10 +32,10 @@ OF_TROUPECTL = {
     "ls": ["ls /"],
     "tree": ["tree /"],
     "du": ["du"],
-    "status": ["status", "top --once", "mesh"],
+    "status": ["status", "top --once"],
     "quota": ["quota set /command/ --keys=10", "quota list", "quota remove /command/"],
     "snapshot": ["snapshot save {work}/saved", "snapshot status {work}/saved",
-                 "snapshot convert {work}/saved {work}/converted",
+                 "snapshot convert --to etcd {work}/saved {work}/converted",
                  "snapshot restore {work}/saved --data-dir={work}/restored", "verify {work}/restored"],
 }
 

@@ -28,7 +28,7 @@ UNMEASURED = {
 # They run until they are stopped, need other members or programs, or make one call that another load measures.
 UNMEASURED_COMMANDS = (
     "watch", "make-mirror", "elect", "check ", "backup ", "migrate", "salvage", "statefulset ", "downgrade ", "member ",
-    "move-leader", "compaction", "auth ", "user passwd", "completion", "help", "options", "version",
+    "mesh", "move-leader", "compaction", "auth ", "user passwd", "completion", "help", "options", "version",
 )
 
 
