@@ -118,7 +118,7 @@ TEST_P(range_cost, thirty_old_versions_at_most_double_the_steps) {
   const auto fresh = warm_list(under('f'));
   EXPECT_GE(fresh, 200U);
   EXPECT_LE(fresh, 220U);
-  EXPECT_GT(list(under('a')), 3 * fresh) << "the first read steps over the history";
+  EXPECT_GT(list(under('a')), 5 * fresh) << "the first read steps over the history";
   EXPECT_LE(list(under('a')), 2 * fresh);
   EXPECT_EQ(response.kvs_size(), 200);
 }
